@@ -51,6 +51,7 @@ static const char *const call_names[HF_OBJECT_CALLS] = {
     [HF_OBJECT_ABORT] = "abort",
     [HF_OBJECT_COPY] = "copy",
     [HF_OBJECT_SOFT_DELETE] = "soft-delete",
+    [HF_OBJECT_LIFECYCLE] = "lifecycle",
 };
 
 struct hf_object_store *hf_object_store_of(const struct hf_blob *blob)
@@ -320,7 +321,7 @@ static void op_wait_for_check(struct hf_object_op *op);
 /* For Flink's files, only conditional writes depend on the bucket's versioning. */
 static bool op_needs_check(const struct hf_object_op *op)
 {
-    return op->store->fitness != IS_FIT && op->call != HF_OBJECT_VERSIONING &&
+    return op->store->fitness != IS_FIT && op->call != HF_OBJECT_VERSIONING && op->policy == NULL &&
            (op->if_absent || !op->store->base.has_foreign_names);
 }
 

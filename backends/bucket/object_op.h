@@ -71,6 +71,7 @@ struct hf_object_op {
     struct hf_object_writer *writer;
     struct hf_object_upload *upload; /* of INITIATE, PART, COMPLETE and ABORT */
     void *arg;                       /* for a `done` of the protocol */
+    struct json_t *policy;           /* receives the response; see bucket_policy.h */
     /* Takes the outcome, with its text in `error`, and frees the operation. May start others. */
     void (*done)(struct hf_object_op *op, enum hf_status status);
     /* Of the list in which it waits: for the bucket's check, for the next turn, or in a batch. */

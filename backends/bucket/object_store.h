@@ -55,6 +55,7 @@ enum hf_object_call {
     HF_OBJECT_ABORT,
     HF_OBJECT_COPY,        /* by the server */
     HF_OBJECT_SOFT_DELETE, /* how long the bucket retains deleted objects */
+    HF_OBJECT_LIFECYCLE,   /* the bucket's lifecycle rules */
     HF_OBJECT_CALLS,
 };
 

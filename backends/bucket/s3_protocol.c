@@ -1,4 +1,5 @@
 /* The XML protocol of S3, which OSS shares. The dialect adds the headers and the signature. */
+#include "backends/bucket/bucket_policy.h"
 #include "backends/bucket/object_op.h"
 #include "backends/bucket/s3_documents.h"
 #include "backends/bucket/s3_terms.h"
@@ -14,6 +15,7 @@ static const char *const methods[HF_OBJECT_CALLS] = {
     [HF_OBJECT_LIST] = "GET",       [HF_OBJECT_REMOVE] = "DELETE", [HF_OBJECT_REMOVE_MANY] = "POST",
     [HF_OBJECT_VERSIONING] = "GET", [HF_OBJECT_INITIATE] = "POST", [HF_OBJECT_PART] = "PUT",
     [HF_OBJECT_COMPLETE] = "POST",  [HF_OBJECT_ABORT] = "DELETE",  [HF_OBJECT_COPY] = "PUT",
+    [HF_OBJECT_LIFECYCLE] = "GET",
 };
 
 struct hf_s3_signing hf_object_op_signing(const struct hf_object_op *op,
@@ -95,6 +97,8 @@ static bool s3_request(struct hf_object_op *op, const struct hf_s3_keys *keys)
         hf_object_op_ask(op, "delete", "");
     if (op->call == HF_OBJECT_VERSIONING)
         hf_object_op_ask(op, "versioning", "");
+    if (op->call == HF_OBJECT_LIFECYCLE)
+        hf_object_op_ask(op, "lifecycle", "");
     if (op->call == HF_OBJECT_INITIATE)
         hf_object_op_ask(op, "uploads", "");
     if (op->call == HF_OBJECT_PART) {
@@ -172,7 +176,7 @@ static bool versioning_take_cb(void *arg, const char *path, const char *text, st
     return true;
 }
 
-/* The answer to GET ?versioning, which only OSS is asked. */
+/* The answer to GET ?versioning, which decides the fitness of a bucket on OSS. */
 static bool versioning_judge(struct hf_object_op *op)
 {
     struct hf_object_store *store = op->store;
@@ -314,6 +318,8 @@ static bool s3_judge(struct hf_object_op *op)
         [HF_OBJECT_COPY] = copy_judge,
     };
 
+    if (op->policy != NULL)
+        return hf_bucket_policy_judge_xml(op);
     if (op->call == HF_OBJECT_VERSIONING)
         return versioning_judge(op);
     if (hf_s3_terms_judge(op))

@@ -96,7 +96,7 @@ bool hf_oss_sign_v4(const struct hf_s3_signing *signing, struct hf_buf *out)
  * this store have. */
 static bool parameter_is_signed(const char *name)
 {
-    static const char *const names[] = {"continuation-token", "delete",  "partNumber",
+    static const char *const names[] = {"continuation-token", "delete",  "lifecycle", "partNumber",
                                         "uploadId",           "uploads", "versioning"};
 
     for (size_t i = 0; i < HF_COUNT_OF(names); i++) {

@@ -194,7 +194,7 @@ static void call_build(struct hf_object_op *op, const char *key)
         hf_assert(op->call == HF_OBJECT_SOFT_DELETE);
         op->http.method = "GET";
         hf_buf_append_format(&op->path, "/storage/v1/b/%s", op->store->bucket);
-        hf_object_op_ask(op, "fields", "kind,softDeletePolicy,versioning");
+        hf_object_op_ask(op, "fields", "kind,lifecycle,softDeletePolicy,versioning");
         break;
     }
 }

@@ -1,4 +1,5 @@
 /* The meaning of the JSON API's responses, where the rules of backends/bucket/ do not cover it. */
+#include "backends/bucket/bucket_policy.h"
 #include "backends/bucket/multipart.h"
 #include "backends/common/blob_list_window.h"
 #include "backends/common/json_buf.h"
@@ -186,6 +187,60 @@ static void copy_judge(struct hf_object_op *op, const json_t *json)
     }
 }
 
+/* Flink's files have no extension. */
+static bool may_match_suffix(const json_t *suffixes)
+{
+    for (size_t i = 0; i < json_array_size(suffixes); i++) {
+        const char *suffix = json_string_value(json_array_get(suffixes, i));
+        if (suffix == NULL || strchr(suffix, '.') == NULL)
+            return true;
+    }
+    return json_array_size(suffixes) == 0;
+}
+
+/* Objects of every storage class are readable, so only deletions matter. Flink sets no custom time,
+ * and writes one version of each file. */
+static void rule_add(json_t *rules, const json_t *rule)
+{
+    const json_t *condition = json_object_get(rule, "condition");
+    const json_t *prefixes = json_object_get(condition, "matchesPrefix");
+    const json_t *suffixes = json_object_get(condition, "matchesSuffix");
+    const json_t *days = json_object_get(condition, "daysSinceNoncurrentTime");
+    const bool is_noncurrent = json_is_false(json_object_get(condition, "isLive")) ||
+                               days != NULL ||
+                               json_object_get(condition, "noncurrentTimeBefore") != NULL;
+    const bool is_partial = json_array_size(suffixes) > 0 ||
+                            json_array_size(json_object_get(condition, "matchesStorageClass")) > 0;
+    char when[64] = "by their date or storage class";
+
+    if (strcmp(hf_json_text(json_object_get(rule, "action"), "type"), "Delete") != 0 ||
+        hf_json_int(condition, "numNewerVersions") > 0 || !may_match_suffix(suffixes) ||
+        json_object_get(condition, "daysSinceCustomTime") != NULL ||
+        json_object_get(condition, "customTimeBefore") != NULL)
+        return;
+    days = days != NULL ? days : json_object_get(condition, "age");
+    if (days != NULL)
+        snprintf(when, sizeof when, "after %" JSON_INTEGER_FORMAT " day(s)",
+                 json_integer_value(days));
+    for (size_t i = 0; i == 0 || i < json_array_size(prefixes); i++) {
+        const char *prefix = json_string_value(json_array_get(prefixes, i));
+        hf_bucket_rule_add(rules, "", prefix != NULL ? prefix : "", NULL,
+                           is_noncurrent ? HF_RULE_EXPIRES_VERSIONS : HF_RULE_DELETES, when,
+                           is_partial);
+    }
+}
+
+static void policy_fill(struct hf_object_op *op, const json_t *json)
+{
+    const json_t *given = json_object_get(json_object_get(json, "lifecycle"), "rule");
+    json_t *rules = json_array();
+
+    for (size_t i = 0; i < json_array_size(given); i++)
+        rule_add(rules, json_array_get(given, i));
+    json_object_set_new(op->policy, "rules", rules);
+    json_object_set_new(op->policy, "has_versions", json_boolean(op->store->has_told_versioned));
+}
+
 static void bucket_judge(struct hf_object_op *op, const json_t *json)
 {
     if (strcmp(hf_json_text(json, "kind"), "storage#bucket") != 0) {
@@ -196,6 +251,8 @@ static void bucket_judge(struct hf_object_op *op, const json_t *json)
                   &op->req->size);
     if (json_is_true(json_object_get(json_object_get(json, "versioning"), "enabled")))
         op->store->has_told_versioned = true;
+    if (op->policy != NULL)
+        policy_fill(op, json);
     hf_object_op_end(op, HF_OK);
 }
 

@@ -4,12 +4,11 @@
  * a loop of its own. */
 #include "backends/tools/doctor_checks.h"
 
+#include "backends/bucket/bucket_policy.h"
 #include "backends/common/blob_guard.h"
-#include "backends/common/blob_probe.h"
 #include "backends/common/blob_wait.h"
 #include "backends/folder/blob_file.h"
 #include "backends/registry.h"
-#include "base/uri.h"
 #include "loop/clock.h"
 #include "loop/wait.h"
 #include "store/record.h"
@@ -30,7 +29,7 @@ struct attempt {
     struct hf_blob_waited call;
 };
 
-/* The outcome of a probe, which makes many calls. */
+/* The outcome of the guard, which makes many calls. */
 struct probing {
     bool is_done;
     enum hf_status status;
@@ -64,12 +63,6 @@ static bool attempt_finish(struct attempt *a, enum hf_trial_step step)
     enum hf_status status = hf_blob_wait(&a->loop, &a->call, &err);
 
     return trial_note(a->trial, step, status, &err);
-}
-
-static bool probe_finish(struct attempt *a, struct probing *p)
-{
-    hf_loop_run_until(&a->loop, &p->is_done);
-    return trial_note(a->trial, HF_TRIAL_PROMISES, p->status, &p->error);
 }
 
 /* Tries create, read, list and remove one by one. False when one is missing. */
@@ -107,49 +100,57 @@ static void try_guard(struct attempt *a)
     struct hf_blob_guard *guard = hf_blob_guard_new(a->blob, hf_buf_bytes(&a->call.req.data));
     hf_assert(guard != NULL);
     hf_blob_guard_ask(guard, &wait, probe_cb, &probing);
-    probe_finish(a, &probing);
+    hf_loop_run_until(&a->loop, &probing.is_done);
+    trial_note(a->trial, HF_TRIAL_PROMISES, probing.status, &probing.error);
     hf_blob_guard_free(guard);
 }
 
-static void try_soft_delete(struct attempt *a, const struct hf_backend *backend)
+static void policy_read(uv_loop_t *loop, struct hf_blob *blob, json_t *policy)
 {
-    struct hf_trial_result *result = &a->trial->soft_delete;
+    static const struct {
+        enum hf_object_call call;
+        const char *error;
+    } requests[] = {{HF_OBJECT_SOFT_DELETE, "error"},
+                    {HF_OBJECT_LIFECYCLE, "rules_error"},
+                    {HF_OBJECT_VERSIONING, "has_versions_error"}};
+    struct hf_blob_waited calls[HF_COUNT_OF(requests)] = {0};
+    bool is_started[HF_COUNT_OF(requests)];
+    struct hf_error err;
 
-    if (backend->soft_delete_remedy == NULL)
-        return;
-    backend->bucket->soft_delete(a->blob, &a->call.req, hf_blob_waited_cb);
-    result->was_tried = true;
-    result->status = hf_blob_wait(&a->loop, &a->call, &result->error);
-    a->trial->soft_delete_s = a->call.req.size;
+    for (size_t i = 0; i < HF_COUNT_OF(requests); i++)
+        is_started[i] = hf_bucket_policy_request(blob, &calls[i].req, requests[i].call, policy,
+                                                 hf_blob_waited_cb);
+    for (size_t i = 0; i < HF_COUNT_OF(requests); i++) {
+        if (is_started[i] && hf_blob_wait(loop, &calls[i], &err) != HF_OK)
+            json_object_set_new(policy, requests[i].error, json_string_nocheck(err.text));
+        else if (is_started[i] && requests[i].call == HF_OBJECT_SOFT_DELETE)
+            json_object_set_new(policy, "soft_delete_s",
+                                json_integer((json_int_t)calls[i].req.size));
+        hf_blob_req_release(&calls[i].req);
+    }
 }
 
-void hf_trial_soft_delete(struct hf_store_trial *trial, const struct hf_config *config,
-                          const char *uri)
+json_t *hf_trial_bucket_policy(const struct hf_config *config, const char *bucket)
 {
     const struct hf_backend_options options = {.plain = true, .config = config};
-    const struct hf_backend *backend = hf_registry_find(uri);
-    struct hf_trial_result *result = &trial->soft_delete;
-    struct attempt a = {.trial = trial};
-    char bucket[FOLDER_MAX];
+    const struct hf_backend *backend = hf_registry_find_storage(bucket, config);
+    json_t *policy = json_object();
+    struct hf_blob *blob = NULL;
+    struct hf_error err;
+    uv_loop_t loop;
 
-    if (backend == NULL || backend->soft_delete_remedy == NULL)
-        return;
-    result->was_tried = true;
-    if (!hf_uri_storage(uri, bucket, sizeof bucket)) {
-        result->status =
-            hf_error_set(&result->error, HF_INVALID, "'%.200s' is not %s", uri, backend->example);
-        return;
+    if (backend != NULL && backend->bucket != &hf_object_store_bucket_ops)
+        return policy;
+    if (uv_loop_init(&loop) != 0) {
+        json_object_set_new(policy, "error", json_string("too many open files"));
+        return policy;
     }
-    if (uv_loop_init(&a.loop) != 0) {
-        result->status = hf_error_set(&result->error, HF_LIMIT, "too many open files");
-        return;
-    }
-    result->status = hf_registry_blob_open(&a.blob, &a.loop, bucket, &options, &result->error);
-    if (result->status == HF_OK) {
-        try_soft_delete(&a, backend);
-        hf_blob_req_release(&a.call.req);
-    }
-    hf_blob_loop_close(&a.loop, a.blob);
+    if (hf_registry_storage_open(&blob, &loop, bucket, &options, &err) == HF_OK)
+        policy_read(&loop, blob, policy);
+    else
+        json_object_set_new(policy, "error", json_string_nocheck(err.text));
+    hf_blob_loop_close(&loop, blob);
+    return policy;
 }
 
 static void random_name(const char *before, char *out, size_t size)
@@ -164,7 +165,6 @@ static void try_store(struct hf_store_trial *trial, const struct hf_config *conf
 {
     const struct hf_backend_options options = {.folder.shared = true, .config = config};
     struct attempt a = {.trial = trial};
-    struct probing probing = {0};
     struct hf_error err = {0};
     char name[NAME_SIZE];
 
@@ -179,10 +179,9 @@ static void try_store(struct hf_store_trial *trial, const struct hf_config *conf
         trial->is_bucket = backend->kind == HF_BACKEND_OBJECT_STORE;
         random_name("probe/doctor-", name, sizeof name);
         if (try_rights(&a, name)) {
-            hf_blob_probe(a.blob, probe_cb, &probing);
-            if (probe_finish(&a, &probing) && trial->is_bucket)
+            status = hf_blob_probe_wait(&a.loop, a.blob, &err);
+            if (trial_note(trial, HF_TRIAL_PROMISES, status, &err) && trial->is_bucket)
                 try_guard(&a);
-            try_soft_delete(&a, backend);
             trial->has_versions = trial->is_bucket && backend->bucket->has_versions(a.blob);
         }
         hf_blob_req_release(&a.call.req);

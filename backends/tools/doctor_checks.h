@@ -7,6 +7,8 @@
 
 #include "base/config.h"
 
+#include <jansson.h>
+
 /* In the order in which they are tried. After a failure of HF_TRIAL_OPEN or HF_TRIAL_CREATE nothing
  * more is tried; the promises are tried only when everything before went well. */
 enum hf_trial_step {
@@ -41,9 +43,6 @@ struct hf_store_trial {
     /* An answer has shown that the bucket keeps removed objects as versions. Known after the
      * promises. */
     bool has_versions;
-    /* Tried only on storage that has soft delete. On some, the same response shows the versioning. */
-    struct hf_trial_result soft_delete;
-    uint64_t soft_delete_s; /* how long deleted objects are retained; 0: not at all */
 };
 
 /* Works with objects of random names below probe/, and removes them. On a folder it works in a
@@ -53,9 +52,9 @@ struct hf_store_trial {
  * question. */
 void hf_trial_store(struct hf_store_trial *trial, const struct hf_config *config);
 
-/* Sets only soft_delete and soft_delete_s, for the bucket of `uri`. Writes nothing. */
-void hf_trial_soft_delete(struct hf_store_trial *trial, const struct hf_config *config,
-                          const char *uri);
+/* Reads the policy (backends/bucket/bucket_policy.h) of "scheme://bucket/", and writes nothing. If a
+ * request has failed, the member MEMBER_error or `error` has the reason. The caller releases it. */
+json_t *hf_trial_bucket_policy(const struct hf_config *config, const char *bucket);
 
 /* Whether a store with a server can be opened with these settings and the files that they name. No
  * server is asked. Says HF_OK of a folder, which opening would make. */

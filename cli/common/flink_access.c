@@ -253,6 +253,30 @@ static enum hf_status text_translate(const char *path, struct hf_bytes text, jso
     return status;
 }
 
+static json_t *access_finish(json_t *access, const char *name)
+{
+    const json_t *warning;
+    size_t i;
+
+    json_array_foreach(json_object_get(access, "warnings"), i, warning)
+    {
+        hf_cli_warn("%s: %s", name, json_string_value(warning));
+    }
+    put(access, "file", name);
+    return json_incref(access);
+}
+
+enum hf_status hf_flink_access_of(const struct hf_flink_conf *conf, const char *name,
+                                  json_t **out_access, struct hf_error *err)
+{
+    json_auto_t *access = NULL;
+    enum hf_status status = translate(conf, &access, err);
+
+    if (status == HF_OK)
+        *out_access = access_finish(access, name);
+    return status;
+}
+
 enum hf_status hf_flink_access_read(const char *path, json_t **out_access, struct hf_error *err)
 {
     hf_auto_buf struct hf_buf file = {0};
@@ -260,9 +284,7 @@ enum hf_status hf_flink_access_read(const char *path, json_t **out_access, struc
     json_auto_t *access = NULL;
     char chosen[HF_FLINK_PATH_SIZE];
     struct hf_bytes text;
-    const json_t *warning;
     struct stat st;
-    size_t i;
 
     if (stat(path, &st) == 0 && S_ISDIR(st.st_mode)) {
         if (!hf_flink_conf_file(path, chosen))
@@ -279,12 +301,7 @@ enum hf_status hf_flink_access_read(const char *path, json_t **out_access, struc
                  : hf_error_set(err, HF_NO_MEMORY, "out of memory");
     if (status != HF_OK)
         return hf_error_wrap(err, status, "--flink-conf %.200s", path);
-    json_array_foreach(json_object_get(access, "warnings"), i, warning)
-    {
-        hf_cli_warn("%s: %s", path, json_string_value(warning));
-    }
-    put(access, "file", path);
-    *out_access = json_incref(access);
+    *out_access = access_finish(access, path);
     return HF_OK;
 }
 

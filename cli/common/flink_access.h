@@ -13,6 +13,12 @@
 HF_MUST_USE enum hf_status hf_flink_access_read(const char *path, json_t **out_access,
                                                 struct hf_error *err);
 
+struct hf_flink_conf;
+
+/* The same for settings that are already parsed. `name` is their origin, for messages. */
+HF_MUST_USE enum hf_status hf_flink_access_of(const struct hf_flink_conf *conf, const char *name,
+                                              json_t **out_access, struct hf_error *err);
+
 /* Fills the settings that `config` has not been given. The credentials of a backend are taken as a
  * whole, and only if `config` has none. */
 HF_MUST_USE enum hf_status hf_flink_access_apply(const json_t *access, struct hf_config *config,

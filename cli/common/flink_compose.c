@@ -2,7 +2,8 @@
 
 #include "backends/kubernetes/kubernetes_json.h"
 #include "base/memory.h"
-#include "cli/common/flink_conf.h"
+#include "base/text.h"
+#include "cli/common/flink_volumes.h"
 
 #include <ctype.h>
 #include <stdlib.h>
@@ -81,7 +82,7 @@ enum hf_compose_role hf_compose_role(const json_t *service)
         if (strcmp(word, "jobmanager") == 0 || strcmp(word, "standalone-job") == 0)
             return HF_COMPOSE_JOBMANAGER;
         if (strcmp(word, "taskmanager") == 0)
-            return HF_COMPOSE_OTHER;
+            return HF_COMPOSE_TASKMANAGER;
     }
     return properties_of(service) != NULL ? HF_COMPOSE_FLINK : HF_COMPOSE_OTHER;
 }
@@ -202,4 +203,120 @@ json_t *hf_compose_options(const json_t *service, const char **out_unknown)
         return NULL;
     *out_unknown = unknown_because(service, properties, options);
     return json_incref(options);
+}
+
+/* ---------------------------------------------------------------------------------- volumes */
+
+static void mount_add(json_t *container, const json_t *document, const char *source,
+                      const char *target, const char *sub_path, bool is_read_only)
+{
+    const json_t *declared = field(json_object_get(document, "volumes"), source);
+    const json_t *driver = field(declared, "driver_opts");
+    const bool is_bind = source[0] != '\0' && strchr("/.~", source[0]) != NULL;
+    char label[400];
+    char identity[400];
+    struct hf_volume volume = {HF_VOLUME_SHARED, label, is_bind ? source : identity,
+                               driver != NULL || strchr(source, '$') != NULL, is_bind};
+
+    snprintf(label, sizeof label, "the %s %.300s", is_bind ? "host directory" : "volume", source);
+    snprintf(identity, sizeof identity, "volume %.300s",
+             hf_text_or(json_string_value(field(declared, "name")), source));
+    if (source[0] == '\0')
+        snprintf(label, sizeof label, "an anonymous volume or a tmpfs");
+    if (source[0] == '\0' || strcmp(hf_json_text(driver, "type"), "tmpfs") == 0)
+        volume.kind = HF_VOLUME_TEMPORARY;
+    if (is_read_only)
+        volume.kind = HF_VOLUME_READ_ONLY;
+    if (strchr(target, '$') != NULL)
+        json_object_set_new(container, "is_complete", json_false());
+    hf_container_mount(container, target, volume, sub_path);
+}
+
+/* "[SOURCE:]TARGET[:MODES]". A colon within ${…} separates nothing. */
+static void short_mount_add(json_t *container, const json_t *document, const char *text)
+{
+    char copy[1024];
+    const char *parts[3] = {copy, "", ""};
+    size_t count = 1;
+    bool is_variable = false;
+
+    hf_text_copy(copy, sizeof copy, text);
+    for (char *at = copy; *at != '\0' && count < HF_COUNT_OF(parts); at++) {
+        is_variable = *at == '{' || (is_variable && *at != '}');
+        if (*at == ':' && !is_variable) {
+            *at = '\0';
+            parts[count++] = at + 1;
+        }
+    }
+    const size_t modes = strlen(parts[2]);
+    mount_add(
+        container, document, count > 1 ? parts[0] : "", parts[count > 1], "",
+        strncmp(parts[2], "ro", 2) == 0 || (modes > 3 && strcmp(parts[2] + modes - 3, ",ro") == 0));
+}
+
+static void container_add(json_t *containers, const json_t *document, const char *name,
+                          const json_t *service)
+{
+    const json_t *tmpfs = field(service, "tmpfs");
+    char text[400];
+    const json_t *entry;
+    size_t i;
+
+    snprintf(text, sizeof text, "the service %.255s", name);
+    json_t *container = hf_container_add(
+        containers, text, hf_compose_role(service) == HF_COMPOSE_TASKMANAGER,
+        field(service, "extends") == NULL && field(service, "volumes_from") == NULL);
+    json_array_foreach(field(service, "volumes"), i, entry)
+    {
+        if (json_is_string(entry))
+            short_mount_add(container, document, json_string_value(entry));
+        else
+            mount_add(container, document, hf_json_text(entry, "source"),
+                      hf_json_text(entry, "target"),
+                      hf_json_text(json_object_get(entry, "volume"), "subpath"),
+                      json_is_true(json_object_get(entry, "read_only")));
+    }
+    for (i = 0; i < (json_is_string(tmpfs) ? 1 : json_array_size(tmpfs)); i++) {
+        const char *target = json_is_string(tmpfs) ? json_string_value(tmpfs) : word_at(tmpfs, i);
+        snprintf(text, sizeof text, "%.*s", (int)strcspn(target, ":"), target);
+        mount_add(container, document, "", text, "", false);
+    }
+}
+
+static bool has_same(const json_t *a, const json_t *b, const char *option)
+{
+    return json_equal(json_object_get(a, option), json_object_get(b, option));
+}
+
+json_t *hf_compose_containers(const json_t *document, const char *name)
+{
+    json_t *services = json_object_get(document, "services");
+    json_t *containers = json_array();
+    const char *unknown;
+    json_auto_t *own = hf_compose_options(json_object_get(services, name), &unknown);
+    bool has_other_jobmanager = false;
+    const char *other;
+    json_t *service;
+
+    container_add(containers, document, name, json_object_get(services, name));
+    json_object_foreach(services, other, service)
+    {
+        has_other_jobmanager |=
+            hf_compose_role(service) == HF_COMPOSE_JOBMANAGER && strcmp(other, name) != 0;
+    }
+    json_object_foreach(services, other, service)
+    {
+        const enum hf_compose_role role = hf_compose_role(service);
+        if ((role != HF_COMPOSE_JOBMANAGER && role != HF_COMPOSE_TASKMANAGER) ||
+            strcmp(other, name) == 0)
+            continue;
+        json_auto_t *options = hf_compose_options(service, &unknown);
+        /* A file can define several clusters. */
+        if (!has_other_jobmanager || has_same(own, options, "high-availability.cluster-id") ||
+            (role == HF_COMPOSE_TASKMANAGER &&
+             (has_same(own, options, "jobmanager.rpc.address") ||
+              strcmp(hf_json_text(options, "jobmanager.rpc.address"), name) == 0)))
+            container_add(containers, document, other, service);
+    }
+    return containers;
 }

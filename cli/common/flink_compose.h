@@ -11,6 +11,7 @@ enum hf_compose_role {
     /* It has FLINK_PROPERTIES, and its command does not show what it runs. */
     HF_COMPOSE_FLINK,
     HF_COMPOSE_JOBMANAGER,
+    HF_COMPOSE_TASKMANAGER,
 };
 enum hf_compose_role hf_compose_role(const json_t *service);
 
@@ -20,5 +21,9 @@ int hf_compose_flink_version(const json_t *service);
 /* The options as an object of strings, for the caller to release; NULL: no memory. out_unknown: NULL,
  * or a constant text that says why the file does not determine the options. */
 json_t *hf_compose_options(const json_t *service, const char **out_unknown);
+
+/* The containers (flink_volumes.h) of the cluster whose JobManager is the service `name` of this
+ * Compose file, for the caller to release. */
+json_t *hf_compose_containers(const json_t *document, const char *name);
 
 #endif

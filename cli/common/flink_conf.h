@@ -72,6 +72,8 @@ enum hf_flink_job {
 
 enum hf_flink_tls { HF_FLINK_TLS_UNKNOWN, HF_FLINK_TLS_OFF, HF_FLINK_TLS_ON };
 
+struct json_t;
+
 /* What is known about a cluster besides its settings. Zero: not known. */
 struct hf_flink_deployment {
     /* 120 for Flink 1.20. */
@@ -79,6 +81,8 @@ struct hf_flink_deployment {
     enum hf_flink_mode mode;
     /* spec.jobManager.replicas of a FlinkDeployment. */
     int64_t jobmanagers;
+    /* With their volumes (flink_volumes.h). NULL: the settings are not from a manifest. */
+    const struct json_t *containers;
     /* Of the FlinkDeployment. NULL: there is none, and the members below are zero. */
     const char *name;
     const char *namespace_;

@@ -6,6 +6,7 @@
 #include "backends/kubernetes/kubernetes_json.h"
 #include "base/memory.h"
 #include "cli/common/flink_compose.h"
+#include "cli/common/flink_volumes.h"
 
 #include <string.h>
 
@@ -15,6 +16,7 @@ struct search {
     const struct hf_flink_operator *installed;
     void (*find)(void *arg, const struct hf_flink_object *object);
     void *arg;
+    json_t *objects; /* all Kubernetes objects of the file */
     bool is_manifest;
     size_t count;
 };
@@ -80,6 +82,9 @@ static enum hf_status deployment_take(struct search *s, const char *label, const
     snprintf(id, sizeof id, "%.255s%s", hf_json_text(meta, "name"), suffix);
     json_auto_t *options = hf_flink_operator_options(
         s->installed, spec, id, hf_json_text(meta, "namespace"), &object.deployment);
+    json_auto_t *containers =
+        hf_containers_of_deployment(spec, options, &object.deployment, s->objects);
+    object.deployment.containers = containers;
     return options_found(s, object, options, 200);
 }
 
@@ -89,10 +94,14 @@ static enum hf_status config_map_take(struct search *s, const char *label, const
     const char *old = json_string_value(json_object_get(data, "flink-conf.yaml"));
     const char *text = old != NULL ? old : json_string_value(json_object_get(data, "config.yaml"));
 
+    if (text == NULL)
+        return HF_OK;
+    json_auto_t *containers = hf_containers_of_config_map(object, s->objects);
     /* Flink 1.19 and 1.20 read flink-conf.yaml alone when both are there. */
-    if (text != NULL)
-        file_found(s, (struct hf_flink_object){.name = label, .is_config_map = true},
-                   old != NULL ? HF_FLINK_FLAT : HF_FLINK_YAML, HF_BYTES_OF_STRING(text));
+    file_found(s,
+               (struct hf_flink_object){
+                   .name = label, .is_config_map = true, .deployment.containers = containers},
+               old != NULL ? HF_FLINK_FLAT : HF_FLINK_YAML, HF_BYTES_OF_STRING(text));
     return HF_OK;
 }
 
@@ -136,13 +145,16 @@ static enum hf_status object_take(struct search *s, const json_t *object)
 
 /* ---------------------------------------------------------------------------------- Compose */
 
-static enum hf_status service_take(struct search *s, const char *name, const json_t *service)
+static enum hf_status service_take(struct search *s, const json_t *document, const char *name,
+                                   const json_t *service)
 {
     const char *unknown = NULL;
     json_auto_t *options = hf_compose_options(service, &unknown);
+    json_auto_t *containers = hf_compose_containers(document, name);
     char label[NAME_SIZE];
-    struct hf_flink_object object = {.name = label,
-                                     .deployment.version = hf_compose_flink_version(service)};
+    struct hf_flink_object object = {
+        .name = label,
+        .deployment = {.version = hf_compose_flink_version(service), .containers = containers}};
 
     snprintf(label, sizeof label, "Compose service %.255s", name);
     return unknown != NULL ? unknown_found(s, label, unknown)
@@ -150,8 +162,9 @@ static enum hf_status service_take(struct search *s, const char *name, const jso
 }
 
 /* TaskManagers and clients often have only a part of the options, so they are not reported. */
-static enum hf_status compose_take(struct search *s, json_t *services)
+static enum hf_status compose_take(struct search *s, const json_t *document)
 {
+    json_t *services = json_object_get(document, "services");
     enum hf_compose_role wanted = HF_COMPOSE_FLINK;
     enum hf_status status = HF_OK;
     const char *name;
@@ -165,7 +178,7 @@ static enum hf_status compose_take(struct search *s, json_t *services)
     json_object_foreach(services, name, service)
     {
         if (status == HF_OK && hf_compose_role(service) == wanted)
-            status = service_take(s, name, service);
+            status = service_take(s, document, name, service);
     }
     return status;
 }
@@ -185,7 +198,7 @@ static enum hf_status document_cb(void *arg, json_t *document)
         if (!json_is_object(services))
             return s->is_manifest ? HF_OK : HF_NOT_FOUND;
         s->is_manifest = true;
-        return compose_take(s, services);
+        return compose_take(s, document);
     }
     s->is_manifest = true;
     if (!json_is_array(json_object_get(document, "items")))
@@ -197,13 +210,27 @@ static enum hf_status document_cb(void *arg, json_t *document)
     return status;
 }
 
+static enum hf_status collect_cb(void *objects, json_t *document)
+{
+    json_t *items = json_object_get(document, "items");
+
+    return (json_is_array(items) ? json_array_extend(objects, items)
+                                 : json_array_append(objects, document)) == 0
+               ? HF_OK
+               : HF_NO_MEMORY;
+}
+
 enum hf_status hf_flink_manifest(struct hf_bytes bytes, const struct hf_flink_operator *installed,
                                  void (*find)(void *arg, const struct hf_flink_object *object),
                                  void *arg, struct hf_error *err)
 {
-    struct search s = {.installed = installed, .find = find, .arg = arg};
-    enum hf_status status = hf_kube_documents(bytes, document_cb, &s, err);
+    json_auto_t *objects = json_array();
+    struct search s = {.installed = installed, .find = find, .arg = arg, .objects = objects};
+    /* A workload or a claim may follow the configuration that it belongs to. */
+    enum hf_status status = hf_kube_documents(bytes, collect_cb, objects, &(struct hf_error){0});
 
+    if (status != HF_NO_MEMORY)
+        status = hf_kube_documents(bytes, document_cb, &s, err);
     if (status == HF_NO_MEMORY)
         return hf_error_set(err, status, "out of memory");
     if (!s.is_manifest)

@@ -229,7 +229,7 @@ void hf_doctor_secrets(struct hf_doctor *d)
         if (options[i].path != NULL && options[i].path[0] != '\0')
             check_file(d, &options[i]);
     }
-    hf_doctor_skip(d, "secrets.", "the settings reference no files");
+    hf_doctor_omit_all(d, "secrets.", "the settings reference no files");
 }
 
 /* ---------------------------------------------------------------------------- limits */
@@ -285,6 +285,6 @@ void hf_doctor_limits(struct hf_doctor *d)
             " files, but limit.connections and the daemon's other files require %" PRIu64,
             whose, hard, want);
     else
-        hf_doctor_ok(d, "limits.files", "%s can open the required number of files (%" PRIu64 ")",
-                     whose, want);
+        hf_doctor_find(d, "limits.files", pid != NULL ? HF_DOCTOR_NOTE : HF_DOCTOR_OK, NULL,
+                       "%s can open the required number of files (%" PRIu64 ")", whose, want);
 }

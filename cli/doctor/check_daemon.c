@@ -168,8 +168,8 @@ static void check_store(struct hf_doctor *d, json_t *const *answers)
             d, "daemon.store", "restart the daemon, or pass its configuration file to --config",
             "the daemon uses %s, but %s specifies %s", store, d->config_path, d->config->store);
     else
-        hf_doctor_ok(d, "daemon.store", "store ID %s, created %s ago", id,
-                     hf_cli_age(made_ms, age));
+        hf_doctor_note(d, "daemon.store", "store ID %s, created %s ago", id,
+                       hf_cli_age(made_ms, age));
 }
 
 /* A list is answered only after the leader has proven its leadership to the

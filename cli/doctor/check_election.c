@@ -100,7 +100,7 @@ void hf_doctor_door(struct hf_doctor *d)
     if (d->config_is_good && d->config->door_upstream[0] != '\0')
         check_servers(d, "door.servers", d->config->door_upstream);
     else
-        hf_doctor_skip(d, "door.", "door.upstream is not set");
+        hf_doctor_omit_all(d, "door.", "door.upstream is not set");
 }
 
 /* Opens a session as the daemon does. A server bounds the timeout that is asked
@@ -309,9 +309,9 @@ static void check_kubernetes(struct hf_doctor *d)
     struct hf_kube_client *client =
         client_open(d, c->kubernetes_kubeconfig, c->kubernetes_context, "the election");
 
-    hf_doctor_skip(d, "election.quorum", "the election uses Kubernetes");
-    hf_doctor_skip(d, "election.servers", "the election uses Kubernetes");
-    hf_doctor_skip(d, "election.session", "the election uses Kubernetes");
+    hf_doctor_omit_all(d, "election.quorum", "the election uses Kubernetes");
+    hf_doctor_omit_all(d, "election.servers", "the election uses Kubernetes");
+    hf_doctor_omit_all(d, "election.session", "the election uses Kubernetes");
     if (client == NULL) {
         hf_doctor_fail(d, "election.api", "election.kubernetes.kubeconfig",
                        "cannot create a Kubernetes client");
@@ -370,15 +370,17 @@ void hf_doctor_election(struct hf_doctor *d)
             check_quorum(d);
             check_session(d);
         }
-        hf_doctor_skip(d, "election.api", "the election uses ZooKeeper");
-        hf_doctor_skip(d, "election.version", "the election uses ZooKeeper");
-        hf_doctor_skip(d, "election.clock", "ZooKeeper sessions do not depend on the local clock");
+        hf_doctor_omit_all(d, "election.api", "the election uses ZooKeeper");
+        hf_doctor_omit_all(d, "election.version", "the election uses ZooKeeper");
+        hf_doctor_omit_all(d, "election.clock",
+                           "ZooKeeper sessions do not depend on the local clock");
     } else if (strcmp(election, "kubernetes") == 0) {
         check_kubernetes(d);
     }
     check_orphans(d);
     check_tokens(d);
-    hf_doctor_skip(d, "election.",
-                   strcmp(election, "standalone") == 0 ? "a standalone daemon has no election"
-                                                       : "an earlier check failed or was skipped");
+    hf_doctor_omit_all(d, "election.",
+                       strcmp(election, "standalone") == 0
+                           ? "a standalone daemon has no election"
+                           : "an earlier check failed or was skipped");
 }

@@ -1,10 +1,12 @@
 /* The group "flink.": reads what --flink-conf names: a file or the folder of
  * Flink's settings, or Kubernetes objects or a Compose file that have them. What the settings
- * mean is judged by flink_rules.c, which sees bytes only; here are the parts
+ * mean is judged by the rules (flink_rules.h); here are the parts
  * that look at the file system. */
 #include "cli/doctor/doctor.h"
 
 #include "backends/kubernetes/kubernetes_config.h"
+#include "backends/kubernetes/kubernetes_documents.h"
+#include "cli/common/command.h"
 #include "cli/common/flink_conf.h"
 #include "cli/common/flink_directory.h"
 #include "cli/common/flink_manifest.h"
@@ -36,7 +38,7 @@ static void check_jar(struct hf_doctor *d, const char *settings, const struct hf
     glob_t found = {0};
 
     if (!hf_flink_uses_holdfast(conf)) {
-        hf_doctor_not_asked(d, "flink.plugin-jar", "the cluster does not use the Holdfast plugin");
+        hf_doctor_omit(d, "flink.plugin-jar", "the cluster does not use the Holdfast plugin");
         return;
     }
     snprintf(folder, sizeof folder, "%s/../lib", settings);
@@ -87,7 +89,7 @@ static void check_masters(struct hf_doctor *d, const char *settings,
 
     snprintf(path, sizeof path, "%s/masters", settings);
     if (!hf_flink_uses_holdfast(conf)) {
-        hf_doctor_not_asked(d, "flink.masters", "the cluster does not use the Holdfast plugin");
+        hf_doctor_omit(d, "flink.masters", "the cluster does not use the Holdfast plugin");
         return;
     }
     if (hf_kube_file_read(&text, path, HF_FLINK_CONF_BYTES_MAX, &err) != HF_OK) {
@@ -189,13 +191,14 @@ static void settings_judge(struct hf_doctor *d, const char *name, const char *pa
     if (conf->skipped == 0 && conf->cut_line == 0 && !has_mark && !has_quotes)
         hf_doctor_ok(d, "flink.file", "%s: %zu settings", name, conf->count);
     hf_doctor_flink_rules(d, conf, &deployment);
+    hf_doctor_flink_buckets(d, conf, &deployment);
     hf_doctor_flink_door(d, conf, &deployment);
     if (path != NULL) {
         check_jar(d, folder, conf);
         check_masters(d, folder, conf);
     } else {
         hf_doctor_not_asked(d, "flink.plugin-jar", "the contents of the image are not known");
-        hf_doctor_not_asked(d, "flink.masters", "Flink's scripts do not start this cluster");
+        hf_doctor_omit(d, "flink.masters", "Flink's scripts do not start this cluster");
     }
     hf_doctor_flink_operator(d, conf, &deployment);
     hf_doctor_flink_downtime(d, conf, &deployment);
@@ -232,6 +235,23 @@ static bool has_known_line(struct hf_bytes text)
             return true;
     }
     return false;
+}
+
+static enum hf_status ignore_cb(void *arg, json_t *document)
+{
+    (void)arg;
+    (void)document;
+    return HF_OK;
+}
+
+/* No program can read such a file, whatever its format was meant to be. */
+static bool is_broken_yaml(const char *path, struct hf_bytes text)
+{
+    const char *extension = strrchr(path, '.');
+    struct hf_error err;
+
+    return extension != NULL && hf_cli_has_word(".yaml .yml .json", extension) &&
+           hf_kube_documents(text, ignore_cb, NULL, &err) == HF_INVALID;
 }
 
 /* One file of --flink-conf. */
@@ -285,7 +305,9 @@ static void file_judge(struct look *look, const char *path, struct hf_bytes text
 
     if (!is_named && text.size == 0) {
         hf_doctor_fail(look->d, "flink.file", "export the file again", "%s is empty", path);
-    } else if (!is_named && (status == HF_OK ? !has_flink_option(&conf) : !has_known_line(text))) {
+    } else if (!is_named &&
+               (status == HF_OK ? !has_flink_option(&conf)
+                                : !has_known_line(text) && !is_broken_yaml(path, text))) {
         not_checked(
             look->d, path,
             "the format is not known; pass config.yaml, flink-conf.yaml, a FlinkDeployment, a "

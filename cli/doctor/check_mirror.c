@@ -225,7 +225,18 @@ static void check_remote(struct hf_doctor *d, const char *uri)
         hf_doctor_ok(d, "mirror.target", "%s: %s", uri,
                      d->writes ? "list, write, read and delete" : "list only (--no-write)");
     hf_files_by_uri_release(&places);
-    hf_doctor_skip(d, "mirror.readable", "the mirror is not a directory");
+    hf_doctor_omit_all(d, "mirror.readable", "the mirror is not a directory");
+}
+
+static void check_lifecycle(struct hf_doctor *d, const char *uri)
+{
+    hf_auto_free struct hf_config *own = NULL;
+    struct hf_error err = {0};
+
+    if (hf_doctor_may_be_bucket(uri) && hf_config_mirror_target(d->config, &own, &err) != HF_OK)
+        hf_doctor_not_asked(d, "mirror.lifecycle", "not checked: %s", err.text);
+    else
+        hf_doctor_lifecycle(d, "mirror.lifecycle", uri, own != NULL ? own : d->config);
 }
 
 /* ---------------------------------------------------------------------------- the daemon */
@@ -289,16 +300,20 @@ void hf_doctor_mirror(struct hf_doctor *d)
     const char *target = d->config_is_good ? d->config->mirror_target : "";
     const char *path = hf_uri_local_path(target);
 
-    if (target[0] == '\0') {
-        const char *why = d->config_is_good ? "mirror.target is not set"
-                                            : "no configuration to check; use --config FILE";
-        hf_doctor_skip(d, "mirror.target", why);
-        hf_doctor_skip(d, "mirror.readable", why);
+    if (!d->config_is_good) {
+        hf_doctor_skip(d, "mirror.target", "no configuration to check; use --config FILE");
+        hf_doctor_skip(d, "mirror.readable", "no configuration to check; use --config FILE");
+        hf_doctor_skip(d, "mirror.lifecycle", "no configuration to check; use --config FILE");
+    } else if (target[0] == '\0') {
+        hf_doctor_omit(d, "mirror.target", "mirror.target is not set");
+        hf_doctor_omit(d, "mirror.readable", "mirror.target is not set");
     } else if (path != NULL) {
         check_directory(d, path);
     } else if (hf_doctor_wants(d, "mirror.target")) {
         check_remote(d, target);
     }
+    if (d->config_is_good)
+        check_lifecycle(d, target);
     if (d->has_no_daemon)
         hf_doctor_skip(d, "mirror.jobs", "no daemon is reachable");
     else if (!hf_doctor_wants(d, "mirror.jobs") && !hf_doctor_wants(d, "mirror.points"))

@@ -127,7 +127,7 @@ void hf_doctor_mirror_points(struct hf_doctor *d, const char *target, const json
         return;
     }
     if (target[0] == '\0') {
-        hf_doctor_skip(d, ID, "mirror.target is not set");
+        hf_doctor_omit_all(d, ID, "mirror.target is not set");
         return;
     }
     if (!check_marks(d, target, answer))

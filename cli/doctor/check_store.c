@@ -24,7 +24,6 @@
 enum {
     OUR_PATH_MAX = 2048,
     MIB = 1024 * 1024,
-    DAY_S = 24 * 3600,
     /* Each record of the log is a file; some 10,000 are there with 100,000
      * jobs. */
     INODES_FAIL = 1000,
@@ -100,50 +99,19 @@ static void tell_promises(struct hf_doctor *d, const struct hf_store_trial *tria
                            : "correct the cause in the message, then repeat the check",
                        "%s", result->error.text);
     if (!trial->is_bucket)
-        hf_doctor_not_asked(d, "store.versions", "the store is not a bucket");
+        hf_doctor_omit(d, "store.versions", "the store is not a bucket");
     else if (result->status != HF_OK)
         hf_doctor_not_asked(d, "store.versions", "the probe failed");
-    else if (trial->has_versions)
-        hf_doctor_warn(
-            d, "store.versions",
-            "disable versioning, or add a lifecycle rule that expires only noncurrent versions",
-            "the bucket keeps versions of deleted objects");
-    else if (trial->soft_delete.status != HF_OK)
-        hf_doctor_not_asked(d, "store.versions",
-                            "not checked: the bucket's configuration cannot be read");
+    else if (trial->has_versions || hf_registry_find(d->config->store)->soft_delete_shows_versions)
+        hf_doctor_versions(d, "store.versions", d->config->store, d->config, trial->has_versions);
     else
         hf_doctor_ok(d, "store.versions", "the bucket keeps no versions");
 }
 
-static void tell_soft_delete(struct hf_doctor *d, const char *id, const char *uri,
-                             const struct hf_store_trial *trial)
+static void check_policy(struct hf_doctor *d)
 {
-    const struct hf_backend *backend = hf_registry_find(uri);
-
-    if (backend == NULL || backend->soft_delete_remedy == NULL)
-        hf_doctor_not_asked(d, id, "this kind of storage has no soft delete");
-    else if (!trial->soft_delete.was_tried)
-        hf_doctor_not_asked(d, id, "an earlier check failed");
-    else if (trial->soft_delete.status != HF_OK)
-        hf_doctor_not_asked(d, id, "not checked: %s", trial->soft_delete.error.text);
-    else if (trial->soft_delete_s == 0)
-        hf_doctor_ok(d, id, "soft delete is off for %.300s", uri);
-    else
-        hf_doctor_warn(d, id, backend->soft_delete_remedy,
-                       "soft delete retains and bills deleted objects of %.300s for %.3g day(s)",
-                       uri, (double)trial->soft_delete_s / DAY_S);
-}
-
-void hf_doctor_soft_delete(struct hf_doctor *d, const char *id, const char *uri,
-                           const struct hf_config *config)
-{
-    if (!hf_doctor_wants(d, id))
-        return;
-    struct hf_store_trial *trial = hf_calloc(1, sizeof *trial);
-    hf_assert(trial != NULL);
-    hf_trial_soft_delete(trial, config, uri);
-    tell_soft_delete(d, id, uri, trial);
-    hf_free(trial);
+    hf_doctor_lifecycle(d, "store.lifecycle", d->config->store, d->config);
+    hf_doctor_soft_delete(d, "store.soft-delete", d->config->store, d->config);
 }
 
 /* The directory in which hf_trial_store tests a directory store. */
@@ -189,7 +157,8 @@ static void try_store(struct hf_doctor *d)
         hf_doctor_ok(d, "store.open", "%s", d->config->store);
     tell_rights(d, trial);
     tell_promises(d, trial);
-    tell_soft_delete(d, "store.soft-delete", d->config->store, trial);
+    if (trial->steps[HF_TRIAL_PROMISES].was_tried)
+        check_policy(d);
     tell_clock(d, trial);
     hf_free(trial);
 }
@@ -310,10 +279,10 @@ void hf_doctor_store(struct hf_doctor *d)
     const char *folder = hf_trial_folder(d->config);
 
     if (folder == NULL) {
-        hf_doctor_skip(d, "store.space", "the store is not a directory");
-        hf_doctor_skip(d, "store.inodes", "the store is not a directory");
-        hf_doctor_skip(d, "store.mode", "the store is not a directory");
-        hf_doctor_skip(d, "store.owner", "the store is not a directory");
+        hf_doctor_omit_all(d, "store.space", "the store is not a directory");
+        hf_doctor_omit_all(d, "store.inodes", "the store is not a directory");
+        hf_doctor_omit_all(d, "store.mode", "the store is not a directory");
+        hf_doctor_omit_all(d, "store.owner", "the store is not a directory");
     } else if (!check_folder(d, folder)) {
         hf_doctor_skip(d, "store.", "the store's directory is not available");
         return;
@@ -321,7 +290,7 @@ void hf_doctor_store(struct hf_doctor *d)
     if (d->writes) {
         try_store(d);
     } else {
-        hf_doctor_soft_delete(d, "store.soft-delete", d->config->store, d->config);
+        check_policy(d);
         hf_doctor_skip(d, "store.", "--no-write");
     }
 }

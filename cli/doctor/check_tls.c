@@ -140,7 +140,7 @@ void hf_doctor_tls(struct hf_doctor *d)
     if (own->cert_file != NULL && own->cert_file[0] != '\0')
         check_expiry(d, "--cert-file", own->cert_file, false);
     if (c->tls_certificate[0] == '\0')
-        hf_doctor_skip(d, "tls.", "listen.tls.certificate-file is not set");
+        hf_doctor_omit_all(d, "tls.", "listen.tls.certificate-file is not set");
     else
         check_own(d);
 }

@@ -250,7 +250,7 @@ void hf_doctor_flink_door(struct hf_doctor *d, const struct hf_flink_conf *conf,
     struct doors doors = {.d = d, .conf = conf};
 
     if (!hf_flink_uses_zookeeper(conf)) {
-        hf_doctor_skip(d, "flink.door", "Flink does not use ZooKeeper HA");
+        hf_doctor_omit_all(d, "flink.door", "Flink does not use ZooKeeper HA");
         return;
     }
     if (!d->config_is_good) {
@@ -262,14 +262,15 @@ void hf_doctor_flink_door(struct hf_doctor *d, const struct hf_flink_conf *conf,
            hf_doctor_next_server(&quorum, doors.names[doors.count], HOST_MAX))
         doors.count += hf_doctor_is_door(d, doors.names[doors.count]);
     if (doors.count == 0) {
-        hf_doctor_skip(d, "flink.door", "no server in Flink's quorum uses the port of door.listen");
+        hf_doctor_omit_all(d, "flink.door",
+                           "no server in Flink's quorum uses the port of door.listen");
         return;
     }
     bool answers = check_doors(&doors);
     check_replicas(&doors);
     if (d->config->door_upstream[0] != '\0') {
-        hf_doctor_skip(d, "flink.door",
-                       "in proxy mode, the ZooKeeper servers in door.upstream control access");
+        hf_doctor_omit_all(d, "flink.door",
+                           "in proxy mode, the ZooKeeper servers in door.upstream control access");
         return;
     }
     check_acl(&doors);

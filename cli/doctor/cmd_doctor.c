@@ -5,7 +5,7 @@
  *   WARN     tls.expiry                 listen.tls.certificate-file: … holds for 12 more day(s)
  *            why     an expired certificate cuts off all JobManagers at once
  *            change  a new certificate in that file (no restart needed)
- *   OK       tls.name                   it is for hf-0.example.com
+ *   OK       2 passed                   tls (2)
  *
  * A new check is a row in findings.c and in docs/operations/doctor.md, a call of hf_doctor_find in
  * its group, and a broken piece in tests/doctor that makes it fail. Exit codes:
@@ -18,7 +18,6 @@
 #include "cli/common/table.h"
 #include "cli/doctor/doctor.h"
 
-#include <inttypes.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -38,124 +37,6 @@ static const struct {
     {"door.", hf_doctor_door, false},     {"daemon.", hf_doctor_daemon, false},
     {"mirror.", hf_doctor_mirror, false}, {"flink.", hf_doctor_flink, false},
 };
-
-/* In the order of enum hf_doctor_state. */
-static const char *const names[] = {"OK", "WARN", "FAIL", "SKIPPED"};
-
-/* ---------------------------------------------------------------------------- output */
-
-static size_t count_of(const struct hf_doctor *doctor, enum hf_doctor_state state)
-{
-    size_t count = 0;
-
-    for (size_t i = 0; i < doctor->count; i++)
-        count += doctor->findings[i].state == state;
-    return count;
-}
-
-static json_t *bound_json(int64_t ms)
-{
-    return ms == HF_DOCTOR_NO_BOUND ? json_null() : json_integer(ms);
-}
-
-static json_t *downtime_json(const struct hf_doctor_downtime *downtime)
-{
-    if (downtime->loss == NULL)
-        return NULL;
-    return json_pack("{s:s, s:o, s:o, s:s?, s:s?, s:s?}", "loss", downtime->loss, "min_ms",
-                     bound_json(downtime->min_ms), "max_ms", bound_json(downtime->max_ms),
-                     "excludes", downtime->excludes, "shorten", downtime->shorten, "price",
-                     downtime->price);
-}
-
-static int print_json(struct hf_doctor *doctor)
-{
-    json_t *answer = json_pack("{s:[], s:I, s:I, s:I, s:I}", "checks", "ok",
-                               (json_int_t)count_of(doctor, HF_DOCTOR_OK), "warn",
-                               (json_int_t)count_of(doctor, HF_DOCTOR_WARN), "fail",
-                               (json_int_t)count_of(doctor, HF_DOCTOR_FAIL), "skipped",
-                               (json_int_t)count_of(doctor, HF_DOCTOR_SKIPPED));
-    hf_assert(answer != NULL);
-    for (size_t i = 0; i < doctor->count; i++) {
-        const struct hf_doctor_finding *f = &doctor->findings[i];
-        json_array_append_new(
-            json_object_get(answer, "checks"),
-            json_pack("{s:s, s:s, s:s, s:s, s:s, s:s*, s:o*}", "id", f->check->id, "state",
-                      names[f->state], "seen", f->seen, "why", f->check->why, "change", f->change,
-                      "object", f->object[0] != '\0' ? f->object : NULL, "downtime",
-                      downtime_json(&f->downtime)));
-    }
-    return hf_cli_end_json(doctor->cli, answer);
-}
-
-/* How many findings from `from` on are of one group and were skipped for the
- * same reason. They are printed as one line, "tls.* (3)"; with -o wide each has
- * its own. */
-static size_t count_alike(const struct hf_doctor *doctor, size_t from)
-{
-    const struct hf_doctor_finding *first = &doctor->findings[from];
-    size_t group = strcspn(first->check->id, ".") + 1;
-    size_t count = 1;
-
-    if (first->state != HF_DOCTOR_SKIPPED || doctor->cli->output == HF_CLI_WIDE)
-        return 1;
-    while (from + count < doctor->count) {
-        const struct hf_doctor_finding *next = &doctor->findings[from + count];
-        if (next->state != HF_DOCTOR_SKIPPED || strcmp(next->seen, first->seen) != 0 ||
-            strncmp(next->check->id, first->check->id, group) != 0)
-            break;
-        count++;
-    }
-    return count;
-}
-
-static void print_finding(FILE *out, const struct hf_doctor_finding *finding, size_t count,
-                          bool colored)
-{
-    char name[64];
-
-    if (count == 1)
-        snprintf(name, sizeof name, "%s", finding->check->id);
-    else
-        snprintf(name, sizeof name, "%.*s.* (%zu)", (int)strcspn(finding->check->id, "."),
-                 finding->check->id, count);
-    hf_cli_print(out,
-                 !colored                           ? "%-7s"
-                 : finding->state == HF_DOCTOR_OK   ? "\033[32m%-7s\033[0m"
-                 : finding->state == HF_DOCTOR_WARN ? "\033[33m%-7s\033[0m"
-                 : finding->state == HF_DOCTOR_FAIL ? "\033[31m%-7s\033[0m"
-                                                    : "\033[2m%-7s\033[0m",
-                 names[finding->state]);
-    hf_cli_print(out, "  %-26s %s\n", name, finding->seen);
-}
-
-/* The reason of a check is printed only where there is something to do, or with
- * -o wide. */
-static void print_text(struct hf_doctor *doctor)
-{
-    FILE *out = doctor->cli->out;
-    bool colored = hf_cli_has_colors(out);
-    bool wide = doctor->cli->output == HF_CLI_WIDE;
-
-    for (size_t i = 0; i < doctor->count;) {
-        const struct hf_doctor_finding *f = &doctor->findings[i];
-        size_t count = count_alike(doctor, i);
-        print_finding(out, f, count, colored);
-        if (f->state == HF_DOCTOR_WARN || f->state == HF_DOCTOR_FAIL || wide)
-            hf_cli_print(out, "%9swhy     %s\n", "", f->check->why);
-        if (f->change[0] != '\0')
-            hf_cli_print(out, "%9schange  %s\n", "", f->change);
-        if (f->downtime.excludes != NULL)
-            hf_cli_print(out, "%9splus    %s\n", "", f->downtime.excludes);
-        if (f->downtime.shorten != NULL)
-            hf_cli_print(out, "%9sshorten %s\n%9sprice   %s\n", "", f->downtime.shorten, "",
-                         f->downtime.price);
-        i += count;
-    }
-    hf_cli_print(out, "%zu ok, %zu with warnings, %zu failed, %zu skipped\n",
-                 count_of(doctor, HF_DOCTOR_OK), count_of(doctor, HF_DOCTOR_WARN),
-                 count_of(doctor, HF_DOCTOR_FAIL), count_of(doctor, HF_DOCTOR_SKIPPED));
-}
 
 /* --list: the checks, without making them. */
 static int print_list(struct hf_cli *cli)
@@ -231,17 +112,14 @@ static int groups_run(struct hf_doctor *doctor)
         hf_doctor_skip(doctor, groups[i].prefix, "an earlier check failed or was skipped");
     }
     hf_cli_progress_end(&progress);
-    if (doctor->cli->output == HF_CLI_JSON) {
-        int code = print_json(doctor);
-        if (code != 0)
-            return code;
-    } else {
-        print_text(doctor);
-    }
-    if (count_of(doctor, HF_DOCTOR_FAIL) > 0)
+    hf_doctor_finish(doctor);
+    const int code = hf_doctor_report(doctor);
+    if (code != 0)
+        return code;
+    if (hf_doctor_count(doctor, HF_DOCTOR_FAIL) > 0)
         return 2;
     bool strict = doctor->cli->opt.strict;
-    return strict && count_of(doctor, HF_DOCTOR_WARN) > 0 ? 1 : 0;
+    return strict && hf_doctor_count(doctor, HF_DOCTOR_WARN) > 0 ? 1 : 0;
 }
 
 /* Settings that cannot be read do not end it: that is a finding of config.file,
@@ -271,6 +149,7 @@ static int run_doctor(struct hf_cli *cli)
                            err.text);
     }
     int code = groups_run(&doctor);
+    json_decref(doctor.policies);
     hf_free(doctor.findings);
     hf_free(doctor.config);
     return code;
@@ -282,8 +161,8 @@ const struct hf_cli_command hf_command_doctor = {
         "Check the configuration, storage, election, certificates, daemons and Flink's "
         "configuration",
     .description =
-        "Each finding shows what was observed, why it matters and what to change. The store and "
-        "mirror "
+        "Problems come first, with what was observed, why it matters and what to change. Passed "
+        "checks are summarised; -o wide and -o json show all. The store and mirror "
         "checks write test objects and delete them again, unless --no-write is given.",
     .run = run_doctor,
     .options =

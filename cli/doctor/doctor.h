@@ -19,7 +19,16 @@ enum {
 
 /* WARN: it works, and may cost something later. FAIL: it does not work, or will
  * lose data or availability. SKIPPED: not looked at; `seen` says why. */
-enum hf_doctor_state { HF_DOCTOR_OK, HF_DOCTOR_WARN, HF_DOCTOR_FAIL, HF_DOCTOR_SKIPPED };
+enum hf_doctor_state {
+    HF_DOCTOR_OK,
+    HF_DOCTOR_WARN,
+    HF_DOCTOR_FAIL,
+    HF_DOCTOR_SKIPPED,
+    /* Only as arguments. A note is an OK that the report prints instead of counting it. An omitted
+     * check does not apply: it is SKIPPED, and only counted. */
+    HF_DOCTOR_NOTE,
+    HF_DOCTOR_OMITTED,
+};
 
 /* The texts of a check, for --list and for the report. */
 struct hf_doctor_check {
@@ -59,6 +68,7 @@ struct hf_doctor_probes {
 struct hf_doctor_finding {
     const struct hf_doctor_check *check;
     enum hf_doctor_state state;
+    bool is_summarised;
     char seen[HF_DOCTOR_TEXT_MAX];
     /* The setting to change or the command to run; "" when there is nothing to
      * do. */
@@ -89,7 +99,9 @@ struct hf_doctor {
     bool has_no_daemon;
     /* The cluster of a manifest that is being checked, or NULL. */
     const char *object;
-    /* In the order in which they are reported. For hf_free. */
+    /* What check_bucket.c has read; NULL: nothing. For json_decref. */
+    json_t *policies;
+    /* In the order in which they were found. For hf_free. */
     struct hf_doctor_finding *findings;
     size_t count;
 };
@@ -98,12 +110,19 @@ struct hf_doctor {
  * take store.probe. */
 bool hf_doctor_wants(const struct hf_doctor *doctor, const char *id);
 
+/* Whether --only has exactly this check, and not only its group. */
+bool hf_doctor_names(const struct hf_doctor *doctor, const char *id);
+
+/* Call after the last group. Drops the failures outside --only, except those that may have made a
+ * wanted check wrong or impossible. */
+void hf_doctor_finish(struct hf_doctor *doctor);
+
 /* HF_INVALID: a word of --only is neither a check nor a group. */
 HF_MUST_USE enum hf_status hf_doctor_only_check(const struct hf_doctor *doctor,
                                                 struct hf_error *err);
 
-/* Adds a finding to the report; without effect for a check that --only leaves
- * out. id: one of hf_doctor_checks, else the program ends. change: what to do,
+/* Adds a finding to the report. Of a check that --only leaves out, only a failure can
+ * appear; see hf_doctor_finish. id: one of hf_doctor_checks, else the program ends. change: what to do,
  * with the exact setting, which counts with HF_DOCTOR_WARN and HF_DOCTOR_FAIL
  * only; NULL: nothing. seen: a format, for what was found. */
 void hf_doctor_find(struct hf_doctor *doctor, const char *id, enum hf_doctor_state state,
@@ -117,14 +136,26 @@ void hf_doctor_find(struct hf_doctor *doctor, const char *id, enum hf_doctor_sta
     hf_doctor_find(doctor, id, HF_DOCTOR_FAIL, change, __VA_ARGS__)
 #define hf_doctor_not_asked(doctor, id, ...) \
     hf_doctor_find(doctor, id, HF_DOCTOR_SKIPPED, NULL, __VA_ARGS__)
+#define hf_doctor_note(doctor, id, ...) \
+    hf_doctor_find(doctor, id, HF_DOCTOR_NOTE, NULL, __VA_ARGS__)
+#define hf_doctor_omit(doctor, id, ...) \
+    hf_doctor_find(doctor, id, HF_DOCTOR_OMITTED, NULL, __VA_ARGS__)
 
 /* Marks as skipped each check whose id begins with `group` ("store.", or a
  * whole id) and that has no finding yet. because: the reason, for people. */
 void hf_doctor_skip(struct hf_doctor *doctor, const char *group, const char *because);
+/* The same for checks that do not apply. */
+void hf_doctor_omit_all(struct hf_doctor *doctor, const char *group, const char *because);
 
-/* Asks the bucket of `uri` whether it retains deleted objects, and reports that as the check `id`. */
+/* Each asks the bucket of the directory `uri` about one part of its policy, and reports that as the
+ * check `id`. is_known_to_have: a write has already shown a version. */
+void hf_doctor_lifecycle(struct hf_doctor *doctor, const char *id, const char *uri,
+                         const struct hf_config *config);
+void hf_doctor_versions(struct hf_doctor *doctor, const char *id, const char *uri,
+                        const struct hf_config *config, bool is_known_to_have);
 void hf_doctor_soft_delete(struct hf_doctor *doctor, const char *id, const char *uri,
                            const struct hf_config *config);
+bool hf_doctor_may_be_bucket(const char *uri);
 
 /* Compares another machine's clock with ours: a warning from 2 s on, a failure
  * above 30 s. theirs_ms: what the other clock said during a call; before_ms and
@@ -167,10 +198,12 @@ bool hf_doctor_quorum_is_holdfast(const struct hf_doctor *doctor, const struct h
 #define HF_DOCTOR_UNLESS_DEFAULT \
     " (unless the operator's default configuration sets it; use --operator-conf FILE)"
 
-/* The checks of one Flink's settings, each with one finding; "flink.door…", which ask servers; and
- * "flink.operator-…". */
+/* The checks of one Flink's settings, each with one finding; those of its buckets and "flink.door…",
+ * which ask servers; and "flink.operator-…". */
 void hf_doctor_flink_rules(struct hf_doctor *doctor, const struct hf_flink_conf *conf,
                            const struct hf_flink_deployment *deployment);
+void hf_doctor_flink_buckets(struct hf_doctor *doctor, const struct hf_flink_conf *conf,
+                             const struct hf_flink_deployment *deployment);
 void hf_doctor_flink_door(struct hf_doctor *doctor, const struct hf_flink_conf *conf,
                           const struct hf_flink_deployment *deployment);
 void hf_doctor_flink_operator(struct hf_doctor *doctor, const struct hf_flink_conf *conf,
@@ -196,6 +229,10 @@ void hf_doctor_mirror(struct hf_doctor *doctor);
 /* target: "" if none is set. answer: the daemon's mirrored jobs, or NULL. */
 void hf_doctor_mirror_points(struct hf_doctor *doctor, const char *target, const json_t *answer);
 void hf_doctor_flink(struct hf_doctor *doctor);
+
+/* Prints the findings as text or JSON. Returns 0, or the exit code of a failure to print. */
+int hf_doctor_report(const struct hf_doctor *doctor);
+size_t hf_doctor_count(const struct hf_doctor *doctor, enum hf_doctor_state state);
 
 /* The HA type as this version of Flink reads it (0: any version); NULL: not set. */
 const char *hf_flink_ha_type(const struct hf_flink_conf *conf, int version);

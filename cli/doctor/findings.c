@@ -3,6 +3,7 @@
 
 #include "base/memory.h"
 #include "base/text.h"
+#include "cli/common/command.h"
 
 #include <inttypes.h>
 #include <stdarg.h>
@@ -50,6 +51,8 @@ const struct hf_doctor_check hf_doctor_checks[] = {
      "fencing depends on it: otherwise two leaders could overwrite each other's records"},
     {"store.versions", "the bucket keeps no old object versions",
      "every deleted record would be retained and billed indefinitely"},
+    {"store.lifecycle", "no lifecycle rule deletes or archives the store's objects",
+     "a missing object prevents the next start"},
     {"store.soft-delete", "the store's bucket does not retain deleted objects",
      "every deleted record and snapshot is billed until its retention ends"},
     {"store.clock", "the local clock is close to the store's",
@@ -96,6 +99,8 @@ const struct hf_doctor_check hf_doctor_checks[] = {
      "otherwise no checkpoint is copied"},
     {"mirror.readable", "other users can read a mirror in a directory",
      "Flink runs as another user, and cannot restore from files that it cannot read"},
+    {"mirror.lifecycle", "no lifecycle rule deletes or archives the mirror's files",
+     "the newest restore point can depend on files that were copied long ago"},
     {"mirror.jobs", "the mirror of each job is up to date and has no error",
      "the loss of the checkpoint storage would lose more progress than planned"},
     {"mirror.points", "the newest restore point of each job in the mirror is restorable",
@@ -106,8 +111,8 @@ const struct hf_doctor_check hf_doctor_checks[] = {
      "without it, jobs are lost when their JobManager fails"},
     {"flink.storage-dir", "high-availability.storageDir is set",
      "Flink stores job graphs and JARs there"},
-    {"flink.storage-local", "every host can reach high-availability.storageDir",
-     "a JobManager on another host cannot recover from a local directory"},
+    {"flink.storage-local", "high-availability.storageDir is shared and persistent",
+     "the next JobManager recovers the jobs from these files"},
     {"flink.cluster-id", "the cluster has a unique ID",
      "clusters with the same ID recover each other's jobs"},
     {"flink.endpoints", "the plugin has the daemon's endpoints",
@@ -130,20 +135,24 @@ const struct hf_doctor_check hf_doctor_checks[] = {
      "JobManagers and TaskManagers load the HA factory from there"},
     {"flink.masters", "Flink's start script starts every JobManager in conf/masters",
      "without a standby, the jobs are down until a JobManager is restarted"},
-    {"flink.checkpoint-dir", "every host can reach the checkpoint directory",
-     "checkpoints in a JobManager's memory are lost when it fails"},
+    {"flink.checkpoint-dir", "the checkpoint directory is shared and persistent",
+     "a job is restored by other processes than those that wrote its checkpoint"},
+    {"flink.lifecycle", "no lifecycle rule deletes or archives checkpoints or HA files",
+     "job graphs, incremental state and the checkpoints of stopped jobs are old, but still needed"},
+    {"flink.versions", "the bucket of the checkpoints does not keep old versions indefinitely",
+     "every subsumed checkpoint stays billed, and no cleanup frees its space"},
     {"flink.soft-delete", "the bucket of the checkpoints does not retain deleted objects",
      "subsumed checkpoints stay billed: 1 GB per minute, retained for 7 days, is 10 TB"},
     {"flink.checkpoint-interval", "checkpointing is enabled",
      "a job without checkpoints restarts without its state"},
     {"flink.num-retained", "more than one checkpoint is retained",
      "one corrupt file makes a job with a single checkpoint unrecoverable"},
-    {"flink.retention", "checkpoints of cancelled jobs are cleaned up",
-     "RETAIN_ON_CANCELLATION without a retention fills the storage"},
+    {"flink.retention", "the daemon's retention spares the checkpoints of stopped jobs",
+     "a stopped job needs its checkpoints when its cluster starts again"},
     {"flink.job-result-store", "results of terminated jobs are retained",
      "otherwise a later JobManager runs a terminated application again"},
-    {"flink.restart-strategy", "failed jobs are restarted",
-     "a lost TaskManager fails each job that ran on it"},
+    {"flink.restart-strategy", "failed jobs are restarted, or keep their state",
+     "every lost TaskManager or outage of a source or sink uses restart attempts"},
     {"flink.session-timeout", "sessions survive a failover of the daemon",
      "a session that expires before the next replica leads restarts all jobs of its cluster"},
     {"flink.lost-node-timeout", "holdfast.lost-node.timeout is valid",
@@ -152,6 +161,10 @@ const struct hf_doctor_check hf_doctor_checks[] = {
      "one failed checkpoint restarts a job, unless Flink is configured to tolerate it"},
     {"flink.checkpoint-timeout", "no checkpoint takes longer than gc.min-age",
      "files of a checkpoint in progress would be treated as unreferenced"},
+    {"flink.yarn-attempts", "YARN starts another JobManager after a failure",
+     "YARN has no standby JobManagers, and an application without attempts needs a manual restore"},
+    {"flink.yarn-options", "Flink can write the configuration of its YARN containers",
+     "in nested YAML, a name cannot have both a value and further names"},
     {"flink.old-keys", "no option has been removed from Flink",
      "Flink silently ignores options that it no longer supports"},
     {"flink.unknown-keys", "no option name is misspelled",
@@ -194,6 +207,54 @@ bool hf_doctor_wants(const struct hf_doctor *doctor, const char *id)
     return false;
 }
 
+bool hf_doctor_names(const struct hf_doctor *doctor, const char *id)
+{
+    for (const char *at = doctor->only; at != NULL && *at != '\0';) {
+        size_t size = strcspn(at, ", ");
+        if (size == strlen(id) && strncmp(at, id, size) == 0)
+            return true;
+        at += size + (at[size] != '\0');
+    }
+    return false;
+}
+
+/* Whether a wanted check was skipped whose ID begins with the first `size` bytes of `prefix`. */
+static bool has_skipped(const struct hf_doctor *doctor, const char *prefix, size_t size)
+{
+    for (size_t i = 0; i < doctor->count; i++) {
+        const struct hf_doctor_finding *f = &doctor->findings[i];
+        if (f->state == HF_DOCTOR_SKIPPED && !f->is_summarised &&
+            strncmp(f->check->id, prefix, size) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* A user of the checks "daemon." and "flink." need not be allowed to read the default configuration. */
+static bool is_cause(const struct hf_doctor *doctor, const char *id)
+{
+    if (strcmp(id, "config.file") == 0) {
+        for (const struct hf_doctor_check *check = hf_doctor_checks; check->id != NULL; check++) {
+            if (hf_doctor_wants(doctor, check->id) && !word_takes("daemon", 6, check->id) &&
+                !word_takes("flink", 5, check->id))
+                return true;
+        }
+        return doctor->cli->opt.config != NULL;
+    }
+    return strcmp(id, "flink.file") == 0 ||
+           (hf_cli_has_word("store.open store.rights election.api daemon.reachable", id) &&
+            has_skipped(doctor, id, strcspn(id, ".") + 1));
+}
+
+void hf_doctor_finish(struct hf_doctor *doctor)
+{
+    for (size_t i = doctor->count; i-- > 0;) {
+        struct hf_doctor_finding *f = &doctor->findings[i];
+        if (!hf_doctor_wants(doctor, f->check->id) && !is_cause(doctor, f->check->id))
+            memmove(f, f + 1, (--doctor->count - i) * sizeof *f);
+    }
+}
+
 enum hf_status hf_doctor_only_check(const struct hf_doctor *doctor, struct hf_error *err)
 {
     for (const char *at = doctor->only; at != NULL && *at != '\0';) {
@@ -230,12 +291,17 @@ void hf_doctor_find(struct hf_doctor *doctor, const char *id, enum hf_doctor_sta
 {
     va_list args;
 
-    if (!hf_doctor_wants(doctor, id))
+    if (state != HF_DOCTOR_FAIL && !hf_doctor_wants(doctor, id))
         return;
     doctor->findings = hf_grow(doctor->findings, doctor->count, sizeof *doctor->findings);
     hf_assert(doctor->findings != NULL);
     struct hf_doctor_finding *finding = &doctor->findings[doctor->count++];
-    *finding = (struct hf_doctor_finding){.check = check_of(id), .state = state};
+    *finding = (struct hf_doctor_finding){
+        .check = check_of(id),
+        .state = state == HF_DOCTOR_NOTE      ? HF_DOCTOR_OK
+                 : state == HF_DOCTOR_OMITTED ? HF_DOCTOR_SKIPPED
+                                              : state,
+        .is_summarised = state == HF_DOCTOR_OK || state == HF_DOCTOR_OMITTED};
     va_start(args, seen);
     vsnprintf(finding->seen, sizeof finding->seen, seen, args);
     va_end(args);
@@ -258,12 +324,23 @@ static bool is_found(const struct hf_doctor *doctor, const struct hf_doctor_chec
     return false;
 }
 
-void hf_doctor_skip(struct hf_doctor *doctor, const char *group, const char *because)
+static void rest_find(struct hf_doctor *doctor, const char *group, enum hf_doctor_state state,
+                      const char *because)
 {
     for (const struct hf_doctor_check *check = hf_doctor_checks; check->id != NULL; check++) {
         if (strncmp(check->id, group, strlen(group)) == 0 && !is_found(doctor, check))
-            hf_doctor_find(doctor, check->id, HF_DOCTOR_SKIPPED, NULL, "%s", because);
+            hf_doctor_find(doctor, check->id, state, NULL, "%s", because);
     }
+}
+
+void hf_doctor_skip(struct hf_doctor *doctor, const char *group, const char *because)
+{
+    rest_find(doctor, group, HF_DOCTOR_SKIPPED, because);
+}
+
+void hf_doctor_omit_all(struct hf_doctor *doctor, const char *group, const char *because)
+{
+    rest_find(doctor, group, HF_DOCTOR_OMITTED, because);
 }
 
 void hf_doctor_clock(struct hf_doctor *doctor, const char *id, const char *whose, int64_t theirs_ms,

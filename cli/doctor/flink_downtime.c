@@ -5,8 +5,7 @@
  * A figure ends when Flink can begin to deploy the job again. What follows, such as restoring
  * state, does not depend on these settings and is named in `excludes`. Where the result depends on
  * a fact that is not known, the finding gives each case and says which fact was not checked. */
-#include "cli/doctor/doctor.h"
-#include "cli/common/flink_conf.h"
+#include "cli/doctor/flink_rules.h"
 
 #include <inttypes.h>
 #include <stdarg.h>
@@ -23,10 +22,12 @@ enum {
     LOST_NODE_HANDOVER_MS = 700,
     /* Longer durations are rejected, so that no sum overflows. */
     DURATION_MAX_DAYS = 365,
+    /* YARN's default expiry of a silent node or ApplicationMaster, and that of the latter in Hadoop 3.4. */
+    YARN_EXPIRY_MS = 600000,
+    YARN_MASTER_EXPIRY_MAX_MS = 900000,
 };
 
 #define ID "flink.downtime"
-#define NAMES(...) ((const char *const[]){__VA_ARGS__, NULL})
 #define NO_BOUND HF_DOCTOR_NO_BOUND
 
 #define SESSION_TIMEOUT "holdfast.session.timeout"
@@ -163,7 +164,7 @@ static void does_not_recover(struct estimate *e, const char *reason, const char 
 
 /* ---------------------------------------------------------------------------- settings */
 
-static bool is_before(const struct estimate *e, int version)
+static bool is_older(const struct estimate *e, int version)
 {
     return e->deployment->version > 0 && e->deployment->version < version;
 }
@@ -195,7 +196,7 @@ static int64_t milliseconds(struct estimate *e, const char *const *names, int64_
 {
     const char *text = hf_flink_conf_get(e->conf, names);
 
-    if (text != NULL && is_before(e, 120) && text[strspn(text, "0123456789")] != '\0')
+    if (text != NULL && is_older(e, 120) && text[strspn(text, "0123456789")] != '\0')
         not_checked(e, "%s is '%.100s', but Flink before 1.20 requires a number of milliseconds",
                     names[0], text);
     return duration(e, names, default_ms);
@@ -237,7 +238,7 @@ static int64_t jobmanager_count(struct estimate *e)
         return e->deployment->jobmanagers;
     if (e->deployment->mode != HF_FLINK_MODE_UNKNOWN || is_native_kubernetes(e))
         return integer(e, "kubernetes.jobmanager.replicas", 1);
-    return has_target(e, "yarn") ? 1 : 0;
+    return hf_flink_is_on_yarn(e->conf, e->deployment) ? 1 : 0;
 }
 
 /* ---------------------------------------------------------------------------- JobManagers */
@@ -437,8 +438,45 @@ static void kubernetes(struct estimate *e)
                "renew-deadline restarts all jobs");
 }
 
+static int64_t later(int64_t a, int64_t b)
+{
+    return a > b ? a : b;
+}
+
+/* The next attempt starts only when the ResourceManager has given up the silent JobManager or its node.
+ * It checks three times per expiry interval. The HA service's own timeout runs in the meantime. */
+static void yarn_silent(struct estimate *e, struct hf_yarn_limits limits)
+{
+    const int64_t master = (int64_t)limits.master_expiry_ms;
+    const int64_t node =
+        limits.node_expiry_ms > 0 ? (int64_t)limits.node_expiry_ms : YARN_EXPIRY_MS;
+    const int64_t earliest = master > 0 ? master : YARN_EXPIRY_MS;
+    const struct range range = {
+        later(e->downtime.min_ms, earliest < node ? earliest : node),
+        later(e->downtime.max_ms, (master > 0 ? master : YARN_MASTER_EXPIRY_MAX_MS) * 4 / 3)};
+
+    if (e->is_final)
+        return;
+    e->text[0] = '\0';
+    set_range(e, range);
+    append(e,
+           "%s, until YARN expires the JobManager or its node (%s) and the HA service has released "
+           "the leadership.",
+           span(range).text,
+           master > 0 ? "yarn-site.xml"
+                      : "YARN's defaults; not checked: the ResourceManager's configuration");
+    set_advice(
+        e,
+        "lower yarn.am.liveness-monitor.expiry-interval-ms and "
+        "yarn.nm.liveness-monitor.expiry-interval-ms of the ResourceManager",
+        "a longer pause of any ApplicationMaster or NodeManager ends its attempt or containers");
+}
+
 static void jobmanager(struct estimate *e)
 {
+    const bool is_on_yarn = hf_flink_is_on_yarn(e->conf, e->deployment);
+    const struct hf_yarn_limits limits =
+        is_on_yarn ? hf_yarn_limits_read(e->d->config) : (struct hf_yarn_limits){0};
     const char *type = hf_flink_ha_type(e->conf, e->deployment->version);
     int64_t count = jobmanager_count(e);
 
@@ -447,6 +485,9 @@ static void jobmanager(struct estimate *e)
     else if (type == NULL || is_one_of(type, NAMES("none", "standalone")))
         does_not_recover(e, "high availability is off",
                          "enable high availability: see flink.ha-type");
+    else if (is_on_yarn && hf_yarn_single_attempt(e->conf, limits) != NULL)
+        does_not_recover(e, hf_yarn_single_attempt(e->conf, limits),
+                         "allow more attempts: see flink.yarn-attempts");
     else if (strcmp(type, HF_FLINK_PLUGIN_FACTORY) == 0 ||
              strcmp(type, HF_FLINK_OPERATOR_FACTORY) == 0)
         plugin(e, count != 1);
@@ -456,6 +497,8 @@ static void jobmanager(struct estimate *e)
         kubernetes(e);
     else
         not_checked(e, "the HA service '%.200s' is not known", type);
+    if (is_on_yarn && !e->is_killed)
+        yarn_silent(e, limits);
 
     e->downtime.excludes = "the time to restore the job's state";
     if (count == 0) {
@@ -467,8 +510,7 @@ static void jobmanager(struct estimate *e)
         e->downtime.excludes = "the time to start a new JobManager and to restore the job's state";
         /* With the plugin, a standby matters most: it also confirms crashes and lost nodes. YARN
          * has no standby JobManagers. */
-        if (!has_target(e, "yarn") &&
-            (e->downtime.shorten == NULL || hf_flink_uses_holdfast(e->conf)))
+        if (!is_on_yarn && (e->downtime.shorten == NULL || hf_flink_uses_holdfast(e->conf)))
             set_advice(e,
                        "run a standby: spec.jobManager.replicas: 2 in a FlinkDeployment, otherwise "
                        "kubernetes.jobmanager.replicas: 2",
@@ -496,18 +538,18 @@ static void note_backoff(struct restart *restart, int64_t max_ms)
 /* The default of restart-strategy.exponential-delay.max-backoff changed in 1.19. */
 static int64_t default_max_backoff(const struct estimate *e)
 {
-    return e->deployment->version == 0 ? NO_BOUND : is_before(e, 119) ? 300000 : 60000;
+    return e->deployment->version == 0 ? NO_BOUND : is_older(e, 119) ? 300000 : 60000;
 }
 
 static struct restart restart_strategy(struct estimate *e)
 {
     const char *change = "restart-strategy.type: exponential-delay";
     const char *type = hf_flink_conf_get(
-        e->conf, is_before(e, 117) ? NAMES("restart-strategy")
-                                   : NAMES("restart-strategy.type", "restart-strategy"));
+        e->conf, is_older(e, 117) ? NAMES("restart-strategy")
+                                  : NAMES("restart-strategy.type", "restart-strategy"));
     struct restart restart = {.delay_ms = 1000};
 
-    if (is_before(e, 117))
+    if (is_older(e, 117))
         change = "restart-strategy: fixed-delay, with enough restart-strategy.fixed-delay.attempts";
     if (type == NULL) {
         /* The default strategy ignores the restart-strategy.* options. It is fixed-delay before
@@ -516,7 +558,7 @@ static struct restart restart_strategy(struct estimate *e)
             snprintf(restart.note, sizeof restart.note,
                      " Not checked: whether the job enables checkpointing; without it, the job "
                      "fails instead.");
-        else if (!is_before(e, 119))
+        else if (!is_older(e, 119))
             note_backoff(&restart, default_max_backoff(e));
     } else if (is_one_of(type, NAMES("none", "off", "disable"))) {
         does_not_recover(e, "restarts are disabled", change);
@@ -548,7 +590,7 @@ static struct restart restart_strategy(struct estimate *e)
  * for the timeout, as it always does before 1.14. */
 static int64_t rpc_failure_threshold(struct estimate *e)
 {
-    int64_t threshold = is_before(e, 114) ? -1 : integer(e, THRESHOLD, 2);
+    int64_t threshold = is_older(e, 114) ? -1 : integer(e, THRESHOLD, 2);
 
     if (threshold == 0 || threshold < -1)
         not_checked(e, THRESHOLD " must be positive or -1");
@@ -591,7 +633,7 @@ static void taskmanager(struct estimate *e)
         append(e,
                " On native Kubernetes, Flink reacts as soon as the pod is reported as "
                "terminated; that delay is not checked.");
-    else if (e->is_killed && has_target(e, "yarn"))
+    else if (e->is_killed && hf_flink_is_on_yarn(e->conf, e->deployment))
         append(e, " Not checked: whether YARN reports the container's exit sooner.");
     /* config.yaml implies 1.19 or later. */
     if (by_failures && e->deployment->version == 0 && e->conf->form == HF_FLINK_FLAT)
@@ -605,7 +647,7 @@ static void taskmanager(struct estimate *e)
         set_advice(e, "lower heartbeat.interval (in milliseconds), and keep heartbeat.timeout",
                    "more heartbeats; a network fault that lasts for " THRESHOLD
                    " intervals can restart the job");
-    else if (e->is_killed && !is_before(e, 114))
+    else if (e->is_killed && !is_older(e, 114))
         set_advice(e, THRESHOLD ": 2, with a lower heartbeat.interval",
                    "a network fault that lasts for two intervals can restart the job");
     else
@@ -648,7 +690,8 @@ void hf_doctor_flink_downtime(struct hf_doctor *d, const struct hf_flink_conf *c
         losses[i].compute(&e);
         if (e.is_final)
             e.downtime.excludes = NULL;
-        hf_doctor_find(d, ID, e.state, e.change, "%s: %s", losses[i].title, e.text);
+        hf_doctor_find(d, ID, e.state == HF_DOCTOR_OK ? HF_DOCTOR_NOTE : e.state, e.change,
+                       "%s: %s", losses[i].title, e.text);
         if (d->count > at)
             d->findings[at].downtime = e.downtime;
     }

@@ -1,30 +1,13 @@
 /* The checks "flink.operator-…": faults of a FlinkDeployment that are not visible in Flink's options
  * alone, because they follow from what the Flink Kubernetes Operator does with the resource. */
-#include "cli/doctor/doctor.h"
-#include "cli/common/flink_conf.h"
+#include "cli/doctor/flink_rules.h"
 
-#include <string.h>
-#include <strings.h>
-
-#define NAMES(...) ((const char *const[]){__VA_ARGS__, NULL})
 #define ZOOKEEPER "high-availability.zookeeper."
 #define REJECTS "the operator rejects the resource: "
 
 enum { NAME_MAX_LENGTH = 45, VERSION_MIN = 115 };
 
-struct resource {
-    struct hf_doctor *d;
-    const struct hf_flink_conf *conf;
-    const struct hf_flink_deployment *deployment;
-    const char *id; /* of the check */
-};
-
-static const char *option(const struct resource *r, const char *const *names)
-{
-    return hf_flink_conf_get(r->conf, names);
-}
-
-static bool has_ha(const struct resource *r)
+static bool has_ha(const struct rules *r)
 {
     const char *type = hf_flink_ha_type(r->conf, 0);
 
@@ -41,34 +24,19 @@ static bool is_valid_name(const char *name)
            strspn(name, "abcdefghijklmnopqrstuvwxyz0123456789-") == size;
 }
 
-/* An option whose name is the beginning of another's, which nested YAML cannot express. */
-static const char *overlapping_option(const struct hf_flink_conf *conf)
-{
-    for (size_t i = 0; i < conf->count; i++) {
-        const char *key = conf->settings[i].key;
-        size_t size = strlen(key);
-        for (size_t j = 0; j < conf->count; j++) {
-            if (strncmp(conf->settings[j].key, key, size) == 0 &&
-                conf->settings[j].key[size] == '.')
-                return key;
-        }
-    }
-    return NULL;
-}
-
 /* What the spec requires and the options lack; NULL: nothing. */
-static const char *missing_option(const struct resource *r)
+static const char *missing_option(const struct rules *r)
 {
-    const char *rollback = option(r, NAMES("kubernetes.operator.deployment.rollback.enabled"));
+    const char *rollback = setting_get(r, NAMES("kubernetes.operator.deployment.rollback.enabled"));
     const enum hf_flink_job job = r->deployment->job;
 
     if ((job == HF_FLINK_JOB_SAVEPOINT || job == HF_FLINK_JOB_LAST_STATE) &&
-        option(r, NAMES("execution.checkpointing.dir", "state.checkpoints.dir",
-                        "state.backend.fs.checkpointdir")) == NULL)
+        setting_get(r, NAMES("execution.checkpointing.dir", "state.checkpoints.dir",
+                             "state.backend.fs.checkpointdir")) == NULL)
         return "this upgradeMode requires state.checkpoints.dir";
     if (job == HF_FLINK_JOB_SAVEPOINT &&
-        option(r, NAMES("execution.checkpointing.savepoint-dir", "state.savepoints.dir",
-                        "savepoints.state.backend.fs.dir")) == NULL)
+        setting_get(r, NAMES("execution.checkpointing.savepoint-dir", "state.savepoints.dir",
+                             "savepoints.state.backend.fs.dir")) == NULL)
         return "upgradeMode: savepoint requires state.savepoints.dir";
     if (!has_ha(r) && r->deployment->jobmanagers > 1)
         return "standby JobManagers require high-availability.type";
@@ -77,10 +45,11 @@ static const char *missing_option(const struct resource *r)
     return NULL;
 }
 
-static void check_spec(const struct resource *r)
+static void check_spec(const struct rules *r)
 {
     const struct hf_flink_deployment *deployment = r->deployment;
-    const char *overlapping = deployment->version >= 200 ? overlapping_option(r->conf) : NULL;
+    const char *overlapping =
+        deployment->version >= 200 ? hf_flink_overlapping_option(r->conf) : NULL;
     const char *missing = missing_option(r);
 
     if (deployment->forbidden_option != NULL)
@@ -117,10 +86,10 @@ static bool operator_reads(const char *type)
            strcasecmp(type, HF_FLINK_KUBERNETES_FACTORY) == 0;
 }
 
-static void check_upgrades(const struct resource *r)
+static void check_upgrades(const struct rules *r)
 {
     const char *type = hf_flink_ha_type(r->conf, 0);
-    const char *arguments = option(r, NAMES("kubernetes.jobmanager.entrypoint.args"));
+    const char *arguments = setting_get(r, NAMES("kubernetes.jobmanager.entrypoint.args"));
     const char *change = "high-availability.type: " HF_FLINK_OPERATOR_FACTORY;
 
     if (arguments != NULL && strstr(arguments, HF_FLINK_PLUGIN_FACTORY) != NULL)
@@ -128,7 +97,7 @@ static void check_upgrades(const struct resource *r)
                        "kubernetes.jobmanager.entrypoint.args selects the plugin, so the operator "
                        "looks for HA metadata that the cluster does not write");
     else if (!has_ha(r))
-        hf_doctor_not_asked(r->d, r->id, "the resource does not enable high availability");
+        hf_doctor_omit(r->d, r->id, "the resource does not enable high availability");
     else if (operator_reads(type))
         hf_doctor_ok(r->d, r->id, "the operator can find and delete this cluster's HA metadata");
     else
@@ -150,17 +119,17 @@ static const char *znode_name(const char *path, const char *fallback)
 
 /* Before it deploys an application, the operator deletes path.jobgraphs. Flink 2 stores job graphs in
  * path.execution-plans, and reads path.jobgraphs as a deprecated name of that option. */
-static void check_job_graphs(const struct resource *r)
+static void check_job_graphs(const struct rules *r)
 {
     const char *change =
         ZOOKEEPER "path.jobgraphs: /execution-plans, and remove " ZOOKEEPER "path.execution-plans";
-    const char *old = option(r, NAMES(ZOOKEEPER "path.jobgraphs"));
-    const char *current = option(r, NAMES(ZOOKEEPER "path.execution-plans"));
+    const char *old = setting_get(r, NAMES(ZOOKEEPER "path.jobgraphs"));
+    const char *current = setting_get(r, NAMES(ZOOKEEPER "path.execution-plans"));
     const char *deleted = znode_name(old, "jobgraphs");
     const char *stored = znode_name(current != NULL ? current : old, "execution-plans");
 
     if (r->deployment->job == HF_FLINK_JOB_NONE)
-        hf_doctor_not_asked(r->d, r->id, "a session cluster keeps its job graphs");
+        hf_doctor_omit(r->d, r->id, "a session cluster keeps its job graphs");
     else if (r->deployment->version < 200 && strcmp(deleted, "jobgraphs") == 0)
         hf_doctor_ok(r->d, r->id, "Flink and the operator both use /jobgraphs");
     else if (r->deployment->version >= 200 && strcmp(deleted, stored) != 0)
@@ -183,10 +152,10 @@ static void check_job_graphs(const struct resource *r)
 /* ------------------------------------------------------------------------ ZooKeeper */
 
 /* The cluster ID is the resource's name, which is unique only within its namespace. */
-static void check_root(const struct resource *r)
+static void check_root(const struct rules *r)
 {
-    const char *root = znode_name(option(r, NAMES(ZOOKEEPER "path.root")), "flink");
-    const char *quorum = option(r, NAMES(ZOOKEEPER "quorum"));
+    const char *root = znode_name(setting_get(r, NAMES(ZOOKEEPER "path.root")), "flink");
+    const char *quorum = setting_get(r, NAMES(ZOOKEEPER "quorum"));
     const char *namespace_ = r->deployment->namespace_;
     const bool is_default = strcmp(root, "flink") == 0 || strcmp(root, "flink/") == 0;
     char change[400];
@@ -197,18 +166,18 @@ static void check_root(const struct resource *r)
              "migrate its HA metadata)",
              namespace_[0] != '\0' ? namespace_ : "NAMESPACE");
     if (is_default && (quorum == NULL || strchr(quorum, '/') == NULL))
-        hf_doctor_warn(
-            r->d, r->id, change,
-            "the root is /flink%s: a FlinkDeployment with the same name in another "
-            "namespace shares this cluster's HA metadata",
-            option(r, NAMES(ZOOKEEPER "path.root")) == NULL && r->deployment->has_unknown_defaults
-                ? HF_DOCTOR_UNLESS_DEFAULT
-                : "");
+        hf_doctor_warn(r->d, r->id, change,
+                       "the root is /flink%s: a FlinkDeployment with the same name in another "
+                       "namespace shares this cluster's HA metadata",
+                       setting_get(r, NAMES(ZOOKEEPER "path.root")) == NULL &&
+                               r->deployment->has_unknown_defaults
+                           ? HF_DOCTOR_UNLESS_DEFAULT
+                           : "");
     else
         hf_doctor_ok(r->d, r->id, "/%.200s", root);
 }
 
-static bool pods_use_tls(const struct resource *r)
+static bool pods_use_tls(const struct rules *r)
 {
     for (size_t i = 0; i < r->conf->count; i++) {
         if (strstr(r->conf->settings[i].value, HF_FLINK_ZOOKEEPER_TLS) != NULL)
@@ -219,7 +188,7 @@ static bool pods_use_tls(const struct resource *r)
 
 /* The operator connects to the cluster's quorum, with the TLS options of its own JVM. The pods can
  * also get theirs from the image or the environment, so their absence is only a warning. */
-static void check_tls(const struct resource *r)
+static void check_tls(const struct rules *r)
 {
     const bool pods = pods_use_tls(r);
     const bool is_required = hf_doctor_quorum_is_holdfast(r->d, r->conf) && r->d->config->door_tls;
@@ -257,7 +226,7 @@ void hf_doctor_flink_operator(struct hf_doctor *d, const struct hf_flink_conf *c
     static const struct {
         const char *id;
         bool needs_zookeeper;
-        void (*check)(const struct resource *r);
+        void (*check)(const struct rules *r);
     } rules[] = {
         {"flink.operator-spec", false, check_spec},
         {"flink.operator-upgrades", false, check_upgrades},
@@ -267,11 +236,11 @@ void hf_doctor_flink_operator(struct hf_doctor *d, const struct hf_flink_conf *c
     };
 
     for (size_t i = 0; i < HF_COUNT_OF(rules); i++) {
-        const struct resource r = {d, conf, deployment, rules[i].id};
+        const struct rules r = {d, conf, deployment, rules[i].id};
         if (deployment->name == NULL)
-            hf_doctor_not_asked(d, r.id, "the settings are not from a FlinkDeployment");
+            hf_doctor_omit(d, r.id, "the settings are not from a FlinkDeployment");
         else if (rules[i].needs_zookeeper && !hf_flink_uses_zookeeper(conf))
-            hf_doctor_not_asked(d, r.id, "the resource does not select ZooKeeper HA");
+            hf_doctor_omit(d, r.id, "the resource does not select ZooKeeper HA");
         else
             rules[i].check(&r);
     }

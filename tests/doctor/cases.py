@@ -62,7 +62,8 @@ class DoctorTest(unittest.TestCase):
     def doctor(self, *arguments, env=None):
         """Everything but the default endpoint, which somebody may listen on."""
         done = subprocess.run(self.command("-o", "json", *arguments), capture_output=True, text=True, timeout=300, check=False,
-                              env={"PATH": os.environ["PATH"], "HOME": str(self.work), "no_proxy": "127.0.0.1", **(env or {})})
+                              env={"PATH": os.environ["PATH"], "HOME": str(self.work), "no_proxy": "127.0.0.1", "AWS_EC2_METADATA_DISABLED": "true",
+                                   **(env or {})})
         self.assertIn(done.returncode, (0, 1, 2), done.stderr)
         self.assertTrue(done.stdout, done.stderr)
         found = Found(done.returncode, json.loads(done.stdout))

@@ -14,7 +14,7 @@ ON_ENDPOINT = {"high-availability.type": "zookeeper", **DIRECTORIES, ZK + "quoru
                ZK + "client.authorization.token": "orders:secret-0123456789", ZK + "client.tolerate-suspended-connections": "true",
                "env.java.opts.all": TLS, "execution.checkpointing.interval": "10 s"}
 #: True of every FlinkDeployment that keeps the defaults of Flink and of the operator.
-USUAL = {"flink.num-retained": "WARN", "flink.retention": "WARN"}
+USUAL = {"flink.num-retained": "WARN"}
 PROPERTIES = "high-availability.type: kubernetes\nhigh-availability.storageDir: s3://state/ha\nhigh-availability.cluster-id: orders\n" \
              "state.checkpoints.dir: s3://state/checkpoints\nexecution.checkpointing.interval: 1 min\n"
 
@@ -59,7 +59,7 @@ class Manifests:
             found = self.look(deployment(options))
             self.assertEqual(faults(found), USUAL)
             self.fine(found, "flink.job-result-store", "flink.checkpoint-interval", "flink.operator-spec", "flink.operator-upgrades")
-            self.bad(found, "flink.retention", "RETAIN_ON_CANCELLATION")
+            self.assertIn("RETAIN_ON_CANCELLATION", found.of("flink.retention")[0]["seen"])
         self.assertEqual(self.seen(found, "flink.checkpoint-interval"), [("OK", "5 min")])
         self.bad(self.look(deployment(ON_KUBERNETES, mode="stateless")), "flink.checkpoint-interval", "not set", "WARN")
         self.bad(self.look(deployment({**ON_KUBERNETES, "job-result-store.delete-on-commit": True})), "flink.job-result-store", "is true", "WARN")
@@ -166,7 +166,7 @@ class Manifests:
                    {"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "other"}, "data": {"config.yaml": "port: 80"}}]
         for content in ({"apiVersion": "v1", "kind": "List", "items": objects}, "".join(f"---\n{json.dumps(each)}\n" for each in objects)):
             found = self.look(content)
-            self.assertEqual(faults(found), {"flink.retention": "WARN"})
+            self.assertEqual(faults(found), {})
             self.assertEqual(self.seen(found, "flink.endpoints"), [("OK", "http://a:1;http://b:1")] * 2)
             self.assertEqual([state for state, _ in self.seen(found, "flink.file")], ["OK", "OK", "SKIPPED", "SKIPPED"])
 

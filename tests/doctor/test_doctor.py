@@ -14,6 +14,7 @@ import time
 import unittest
 
 from tests.doctor.cases import BROKEN, CLI, DoctorTest, Fake, breaks
+from tests.doctor.consequences import Consequences
 from tests.doctor.manifests import Manifests
 from tests.lib import messages, s3_faults
 from tests.lib.door import SecuredDoor
@@ -577,10 +578,11 @@ execution.checkpointing: {interval: 1 min, num-retained: 3, dir: "s3://b/c"}
         self.assertEqual({entry["id"] for entry in found.checks if entry["state"] == "SKIPPED"},
                          {"flink.quorum", "flink.suspended", "flink.job-result-store", "flink.plugin-jar", "flink.door", "flink.door-replicas",
                           "flink.door-access", "flink.door-acl", "flink.soft-delete", "flink.credentials", "flink.operator-spec",
-                          "flink.operator-upgrades", "flink.operator-job-graphs", "flink.operator-root", "flink.operator-tls", "flink.masters"})
+                          "flink.operator-upgrades", "flink.operator-job-graphs", "flink.operator-root", "flink.operator-tls", "flink.masters",
+                          "flink.lifecycle", "flink.versions", "flink.yarn-attempts", "flink.yarn-options"})
 
     @breaks("flink.file", "flink.ha-type", "flink.storage-dir", "flink.storage-local", "flink.cluster-id", "flink.endpoints", "flink.quorum", "flink.suspended",
-            "flink.checkpoint-dir", "flink.checkpoint-interval", "flink.num-retained", "flink.retention", "flink.job-result-store",
+            "flink.checkpoint-dir", "flink.checkpoint-interval", "flink.num-retained", "flink.job-result-store",
             "flink.restart-strategy", "flink.session-timeout", "flink.failed-checkpoints", "flink.checkpoint-timeout", "flink.old-keys", "flink.unknown-keys")
     def test_settings_that_defeat_high_availability(self):
         for text, check, words, state in (
@@ -596,7 +598,6 @@ execution.checkpointing: {interval: 1 min, num-retained: 3, dir: "s3://b/c"}
                 ("a: b", "flink.checkpoint-dir", "memory", "FAIL"),
                 ("a: b", "flink.checkpoint-interval", "not set", "WARN"),
                 ("execution.checkpointing.num-retained: 1", "flink.num-retained", "1:", "WARN"),
-                ("execution.checkpointing.externalized-checkpoint-retention: RETAIN_ON_CANCELLATION", "flink.retention", "nothing deletes", "WARN"),
                 ("restart-strategy.type: none", "flink.restart-strategy", "none:", "FAIL"),
                 (HOLDFAST + "holdfast.session.timeout: 1 s", "flink.session-timeout", "session.ttl-min", "FAIL"),
                 (HOLDFAST + "holdfast.session.timeout: 2 min", "flink.failed-checkpoints", "for 40 s", "WARN"),
@@ -619,16 +620,17 @@ execution.checkpointing: {interval: 1 min, num-retained: 3, dir: "s3://b/c"}
             self.bad(self.look(text, "flink-conf.yaml"), "flink.file", words, "WARN")
         self.bad(self.doctor("--only", "flink", "--flink-conf", self.work / "none.yaml"), "flink.file", "No such file", "FAIL")
 
+    @breaks("flink.retention")
     def test_the_daemon_s_settings_count(self):
-        retains = self.good + "execution.checkpointing.externalized-checkpoint-retention: RETAIN_ON_CANCELLATION\n"
-        self.bad(self.look(retains), "flink.retention", "gc.policy: clean", "WARN")
-        self.bad(self.look(retains, config=self.config(gc_policy="clean")), "flink.retention", "gc.policy: clean", "WARN")
-        for directory, state in (("s3a://bucket/flink/", "OK"), ("s3://bucket/fl", "WARN")):
+        retains = "state.checkpoints.dir: s3://bucket/flink/orders\nexecution.checkpointing.externalized-checkpoint-retention: RETAIN_ON_CANCELLATION\n"
+        self.assertIn("holdfast prune", self.look(retains, config=self.config(gc_policy="clean")).of("flink.retention")[0]["seen"])
+        for directory, is_covered in (("s3://bucket/fl", False), ("s3a://bucket/flink/", True)):
             config = self.config(gc_policy="clean", retention_directories=directory, retention_older__than="30d", retention_ha__services="holdfast")
-            found = self.look("state.checkpoints.dir: s3://bucket/flink/orders\n" + retains.splitlines()[-1], config=config)
-            self.assertEqual(found.states("flink.retention"), {state})
+            entry, = self.look(retains, config=config).of("flink.retention")
+            self.assertEqual((entry["state"], "holdfast prune" in entry["seen"]), ("OK", not is_covered))
             found = self.look("state.checkpoints.dir: s3://bucket/flink/orders\nhigh-availability.type: kubernetes\n", config=config)
-            self.assertEqual(found.states("flink.retention"), {"FAIL" if state == "OK" else "OK"})
+            self.assertEqual(found.states("flink.retention"), {"FAIL" if is_covered else "OK"})
+        self.bad(found, "flink.retention", "a stopped job counts as ended")
         long = self.config(election="kubernetes", election_kubernetes_lease__duration="30s")
         self.bad(self.look(self.good, config=long), "flink.session-timeout", "election.kubernetes.lease-duration", "FAIL")
 
@@ -780,6 +782,10 @@ execution.checkpointing: {interval: 1 min, num-retained: 3, dir: "s3://b/c"}
 
 
 class FlinkManifests(Manifests, DoctorTest):
+    pass
+
+
+class FlinkConsequences(Consequences, DoctorTest):
     pass
 
 

@@ -97,7 +97,7 @@ class Guide:
 
     def _environment(self):
         return {"PATH": os.pathsep.join([*map(str, self.world.path), "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"]),
-                "LANG": "C.UTF-8", **self.world.environment}.items()
+                "LANG": "C.UTF-8", "AWS_EC2_METADATA_DISABLED": "true", **self.world.environment}.items()
 
     def _place(self, line):
         return f"{self.path.relative_to(ROOT) if self.path.is_relative_to(ROOT) else self.path.name}:{line}"

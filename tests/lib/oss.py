@@ -29,7 +29,7 @@ KEYS_MAX = 1000
 PART_MIN = 100 * 1024
 BODY_MAX = 512 * 1024 * 1024
 # What version 1 of the signature covers of the query; the manual's list, as far as it is served here.
-SUBRESOURCES = {"acl", "append", "bucketInfo", "continuation-token", "delete", "location", "objectMeta", "partNumber",
+SUBRESOURCES = {"acl", "append", "bucketInfo", "continuation-token", "delete", "lifecycle", "location", "objectMeta", "partNumber",
                 "position", "response-content-type", "security-token", "stat", "uploadId", "uploads", "versioning",
                 "versionId", "versions", "x-oss-process"}
 
@@ -56,6 +56,7 @@ class Bucket:
         self.keys = []  # sorted as bytes, which is how OSS lists
         self.uploads = {}
         self.versioning = ""  # "", "Enabled" or "Suspended"
+        self.lifecycle = None  # the XML of its rules
 
     def put(self, key, body):
         if key not in self.objects:
@@ -293,13 +294,14 @@ CALLS = {
     ("GET", False, ""): ("list_old", {"prefix", "delimiter", "marker", "max-keys", "encoding-type"}, "ListObjects"),
     ("POST", False, "delete"): ("delete_many", {"encoding-type"}, "DeleteObject"),
     ("GET", False, "versioning"): ("versioning", set(), "GetBucketVersioning"),
+    ("GET", False, "lifecycle"): ("lifecycle", set(), "GetBucketLifecycle"),
     ("PUT", False, "versioning"): ("set_versioning", set(), "PutBucketVersioning"),
     ("POST", True, "uploads"): ("initiate", {"encoding-type"}, "PutObject"),
     ("PUT", True, "partNumber"): ("part", {"uploadId"}, "PutObject"),
     ("POST", True, "uploadId"): ("complete", {"encoding-type"}, "PutObject"),
     ("DELETE", True, "uploadId"): ("abort", set(), "AbortMultipartUpload"),
 }
-TELLING = ("list-type", "delete", "versioning", "uploads", "partNumber", "uploadId", "objectMeta")
+TELLING = ("list-type", "delete", "lifecycle", "versioning", "uploads", "partNumber", "uploadId", "objectMeta")
 
 
 class Calls:
@@ -436,6 +438,11 @@ class Calls:
     def run_versioning(self, _request, bucket):
         status = text("Status", bucket.versioning) if bucket.versioning else ""
         return Answer(200, document=element("VersioningConfiguration", status))
+
+    def run_lifecycle(self, _request, bucket):
+        if not bucket.lifecycle:
+            raise Refusal(404, "NoSuchLifecycle", "No Row found in Lifecycle Table.")
+        return Answer(200, document=element("LifecycleConfiguration", bucket.lifecycle))
 
     def run_set_versioning(self, request, bucket):
         status = document_of(request.body, "VersioningConfiguration").findtext("Status")

@@ -21,7 +21,7 @@ BENCHMARKS = ("tests/bench/", "tests/faults/latency.py", "tests/orphans/scan.py"
 SUPPORT = ("tests/runner/enclose.py", "tests/suites.py", "tests/fetch.py", "tests/lib/", "tests/door/stand_in.py", "tests/e2e/operator_site.py",
            "tests/e2e/quick_start.py", "tests/plugin/takeover_classes.py", "tests/compat/record.py",
            "tests/orphans/kubernetes_access.py", "tests/orphans/kubernetes_owners.py", "tests/contract/kubernetes.py",
-           "tests/doctor/manifests.py", "tests/guides/kubelet.py")
+           "tests/doctor/consequences.py", "tests/doctor/manifests.py", "tests/guides/kubelet.py")
 SOURCES = (".c", ".go", ".java", ".js", ".py", ".sh")
 #: Files that a build or pytest collects by pattern.
 COLLECTED = ("tests/unit/test_*.c", "tests/crash/test_*.c", "tests/sim/*.c", "tests/contract/instances_*.c",

@@ -265,7 +265,7 @@ HF_TEST(flink_conf, times_are_read_as_flink_reads_them)
 static struct hf_config config;
 
 /* A daemon of which all is known that the rules look at. */
-static struct hf_doctor doctor_of(const char *gc_policy)
+static struct hf_doctor doctor_of(void)
 {
     hf_config_init(&config);
     config.gc_min_age = 3600000;
@@ -273,7 +273,8 @@ static struct hf_doctor doctor_of(const char *gc_policy)
     config.session_ttl_max = 300000;
     config.zookeeper_session_timeout = 15000;
     snprintf(config.election, sizeof config.election, "zookeeper");
-    snprintf(config.gc_policy, sizeof config.gc_policy, "%s", gc_policy);
+    snprintf(config.hdfs_conf_dir, sizeof config.hdfs_conf_dir,
+             "/proc/self"); /* no yarn-site.xml */
     snprintf(config.door_listen, sizeof config.door_listen, "0.0.0.0:2180");
     return (struct hf_doctor){.config = &config, .config_is_good = true};
 }
@@ -285,7 +286,7 @@ static void judge(struct hf_doctor doctor, const char *text, const char *id,
 
     read_as(HF_FLINK_YAML, text);
     hf_doctor_flink_rules(&doctor, &conf, &(struct hf_flink_deployment){0});
-    cr_assert_eq(doctor.count, 21);
+    cr_assert_eq(doctor.count, 22);
     for (size_t i = 0; i < doctor.count; i++) {
         const struct hf_doctor_finding *found = &doctor.findings[i];
         bool bad = found->state == HF_DOCTOR_WARN || found->state == HF_DOCTOR_FAIL;
@@ -303,7 +304,7 @@ static void judge(struct hf_doctor doctor, const char *text, const char *id,
 
 HF_TEST(flink_conf, a_failure_after_many_findings_is_reported)
 {
-    struct hf_doctor doctor = doctor_of("report");
+    struct hf_doctor doctor = doctor_of();
 
     for (int i = 0; i < 2000; i++)
         hf_doctor_ok(&doctor, "tls.expiry", "certificate %d", i);
@@ -397,9 +398,9 @@ static const struct {
     {"execution.checkpointing.num-retained: 3", "flink.num-retained", HF_DOCTOR_OK},
     {"a: b", "flink.retention", HF_DOCTOR_OK},
     {"execution.checkpointing.externalized-checkpoint-retention: RETAIN_ON_CANCELLATION",
-     "flink.retention", HF_DOCTOR_WARN},
+     "flink.retention", HF_DOCTOR_OK},
     {HOLDFAST "execution.checkpointing.externalized-checkpoint-retention: RETAIN_ON_CANCELLATION",
-     "flink.retention", HF_DOCTOR_WARN},
+     "flink.retention", HF_DOCTOR_OK},
     {"execution.checkpointing.externalized-checkpoint-retention: DELETE_ON_CANCELLATION",
      "flink.retention", HF_DOCTOR_OK},
     {ZOOKEEPER, "flink.job-result-store", HF_DOCTOR_WARN},
@@ -408,7 +409,7 @@ static const struct {
     {HOLDFAST, "flink.job-result-store", HF_DOCTOR_SKIPPED},
     {"restart-strategy.type: none", "flink.restart-strategy", HF_DOCTOR_FAIL},
     {"restart-strategy: \"off\"", "flink.restart-strategy", HF_DOCTOR_FAIL},
-    {"restart-strategy.type: fixed-delay", "flink.restart-strategy", HF_DOCTOR_OK},
+    {"restart-strategy.type: fixed-delay", "flink.restart-strategy", HF_DOCTOR_FAIL},
     {"a: b", "flink.restart-strategy", HF_DOCTOR_OK},
     {HOLDFAST, "flink.session-timeout", HF_DOCTOR_OK},
     {HOLDFAST "holdfast.session.timeout: 15 s", "flink.session-timeout", HF_DOCTOR_FAIL},
@@ -448,18 +449,13 @@ static const struct {
 HF_TEST(flink_rules, each_finds_its_fault_and_no_other)
 {
     for (size_t i = 0; i < HF_COUNT_OF(rules); i++)
-        judge(doctor_of("report"), rules[i].text, rules[i].id, rules[i].state);
+        judge(doctor_of(), rules[i].text, rules[i].id, rules[i].state);
 }
 
 HF_TEST(flink_rules, what_the_daemon_does_counts)
 {
-    struct hf_doctor unknown = doctor_of("report");
+    struct hf_doctor unknown = doctor_of();
 
-    /* A sweep never deletes a completed checkpoint. */
-    judge(doctor_of("clean"),
-          HOLDFAST
-          "execution.checkpointing.externalized-checkpoint-retention: RETAIN_ON_CANCELLATION",
-          "flink.retention", HF_DOCTOR_WARN);
     unknown.config_is_good = false;
     judge(unknown, HOLDFAST, "flink.session-timeout", HF_DOCTOR_SKIPPED);
     judge(unknown, HOLDFAST, "flink.checkpoint-timeout", HF_DOCTOR_SKIPPED);
@@ -505,7 +501,7 @@ struct downtime_case {
 static void expect_downtimes(const struct downtime_case *cases, size_t count)
 {
     for (const struct downtime_case *c = cases; c < cases + count; c++) {
-        struct hf_doctor doctor = doctor_of("report");
+        struct hf_doctor doctor = doctor_of();
 
         doctor.probes = c->probes;
         doctor.config_is_good = c->daemon != NO_CONFIG;
@@ -557,7 +553,8 @@ HF_TEST(flink_downtime, of_a_jobmanager_with_the_plugin)
         CASE(HOLDFAST "holdfast.lost-node.timeout: 40 s", JM_SILENT, 24000, 30000, "too long"),
         CASE(HOLDFAST, JM_SILENT, 5700, 30000, "5.7 s", .daemon = NO_GRACE),
         CASE(HOLDFAST NATIVE, JM_SILENT, 24000, 30000, "run a standby"),
-        CASE(HOLDFAST "execution.target: yarn-application", JM_SILENT, 24000, 30000, "no standby"),
+        CASE(HOLDFAST "execution.target: yarn-application", JM_SILENT, 600000, 1200000,
+             "no standby"),
         CASE(HOLDFAST NATIVE "kubernetes.jobmanager.replicas: 2", JM_SILENT, 5700, 30000, "5.7 s"),
         CASE(HOLDFAST "kubernetes.jobmanager.replicas: 2", JM_SILENT, 24000, 30000, "no standby",
              .deployment = {.version = 120, .mode = HF_FLINK_MODE_NATIVE, .jobmanagers = 1}),
