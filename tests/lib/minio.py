@@ -1,8 +1,11 @@
 """A real MinIO on loopback, with one or more pools of four drives."""
 from __future__ import annotations
 
+import json
 import subprocess
+import urllib.parse
 from pathlib import Path
+from xml.etree import ElementTree
 
 from tests.lib import http, programs
 from tests.lib.failure import wait_until
@@ -33,3 +36,17 @@ class Minio(S3):
                                   "-u", f"{self.access_key}:{self.secret_key}", "-H", "x-amz-content-sha256: UNSIGNED-PAYLOAD",
                                   f"{self.endpoint}/{self.bucket}"], capture_output=True, text=True, check=False)
         return created.stdout in ("200", "409")
+
+    def signed(self, method: str, target: str, service: str, *arguments: str) -> str:
+        """The response to a request of the root user."""
+        return subprocess.run(["curl", "-sS", "--fail-with-body", "-X", method, "--aws-sigv4", f"aws:amz:{REGION}:{service}", "-u", f"{self.access_key}:{self.secret_key}",
+                               *arguments, self.endpoint + target], capture_output=True, text=True, check=True).stdout
+
+    def settings_under(self, policy: object) -> dict[str, str]:
+        """The daemon's settings with temporary keys, which have only the permissions of an IAM policy."""
+        form = urllib.parse.urlencode({"Action": "AssumeRole", "Version": "2011-06-15", "Policy": json.dumps(policy)})
+        keys = ElementTree.fromstring(self.signed("POST", "/", "sts", "-d", form))
+        (path := self.work / "credentials").touch(0o600)
+        path.write_text("[default]\n" + "".join(f"aws_{key} = {keys.findtext('.//{*}' + key.title().replace('_', ''))}\n"
+                                                for key in ("access_key_id", "secret_access_key", "session_token")), "utf-8")
+        return {**{name: value for name, value in self.settings().items() if not name.endswith("-key")}, "s3.credentials-file": str(path)}
