@@ -3,7 +3,7 @@
  *   1. read the mark of `from`: without one it is no store
  *   2. each object of `to` has to exist in `from`, so nothing of another store gets mixed in
  *   3. count, for the progress, while `to` has a test object that must not appear in `from`
- *   4. probe `to` as the daemon does, which would open the copy even on an unsafe server
+ *   4. probe a bucket, because the daemon opens a store in use even if its puts are not atomic
  *   5. copy each object with a create, read it back and compare the bytes
  *   6. copy the mark: a daemon starts only where it finds one
  *
@@ -394,7 +394,8 @@ static enum hf_status check_and_count(struct copying *c, struct hf_error *err)
 
 static enum hf_status copy_all(struct copying *c, struct hf_error *err)
 {
-    enum hf_status status = hf_blob_probe_wait(&c->loop, c->to.blob, err);
+    enum hf_status status =
+        c->to.blob->is_object_store ? hf_blob_probe_wait(&c->loop, c->to.blob, err) : HF_OK;
 
     if (status != HF_OK)
         return hf_error_wrap(err, status, "%.200s", c->to.name);

@@ -204,7 +204,7 @@ class StoreCopy(unittest.TestCase):
         command = [CLI, "restore", file, "--to-config", config]
         place = self.s3.work / "store" / self.s3.bucket / "restored"
         with subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as child:
-            while child.poll() is None and not any(files for _, _, files in os.walk(place)):
+            while child.poll() is None and not any(files for folder, _, files in os.walk(place) if not folder.endswith("probe")):
                 time.sleep(0.001)
             child.send_signal(signal.SIGKILL)
         self.assertFalse((place / "meta" / "store").exists(), "it was over before the kill")
