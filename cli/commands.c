@@ -17,6 +17,8 @@
     X(jobs) \
     X(jobs_delete) \
     \
+    X(recover) \
+    \
     X(checkpoints_list) \
     X(checkpoints_show) \
     X(checkpoints_verify) \

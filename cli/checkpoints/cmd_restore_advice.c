@@ -1,24 +1,28 @@
-/* `checkpoints restore-advice`: the newest restorable checkpoint or savepoint of each job. The files
- * are checked from the machine where the command runs. */
-#include "base/memory.h"
+/* `checkpoints restore-advice`: the advice of `recover` for each job of a cluster or directory, without
+ * changes. The files are checked from the machine where the command runs. */
 #include "base/text.h"
 #include "base/uri.h"
 #include "cli/checkpoints/restore_output.h"
 #include "cli/checkpoints/restore_peers.h"
+#include "cli/checkpoints/restore_search.h"
 #include "cli/checkpoints/scope.h"
 #include "cli/common/client.h"
 #include "cli/common/command.h"
 #include "cli/common/ha_sources.h"
 #include "cli/common/output.h"
-#include "cli/common/settings.h"
-
-#include <unistd.h>
+#include "cli/common/roots.h"
+#include "maintenance/inventory/answer.h"
+#include "maintenance/inventory/job_search.h"
 
 struct advice {
     struct hf_restore_visitor visitor;
     /* With a cluster: a further directory to search, or "". */
     char folder[HF_GC_FILES_PATH_MAX];
+    /* Without a cluster: the directory that is searched, or "". */
+    char directory[HF_GC_FILES_PATH_MAX];
+    struct hf_restore_access *access;
     struct hf_restore_peers peers;
+    struct hf_error unread_records;
     json_t *jobs;
     /* A script will restore the named job from the output, so it is printed at the end. */
     bool wants_one_path;
@@ -41,14 +45,12 @@ static void advise(struct hf_inventory *inventory, struct hf_inventory_job *job)
     const struct hf_restore_visitor *visitor = &a->visitor;
     struct hf_advice advice;
 
-    a->peers.visitor = &a->visitor;
-    a->peers.job = job;
-    job->history.other_cluster = job->cluster != NULL ? hf_restore_other_cluster : NULL;
-    job->history.arg = &a->peers;
+    hf_restore_peers_attach(&a->peers, &a->visitor, job);
     hf_advise(inventory, job, a->folder, &advice);
     note_status(a, advice.status);
-    json_auto_t *entry = hf_restore_describe(visitor->cli, job, &advice);
-    hf_selection_release(&advice.selection);
+    json_auto_t *entry = hf_answer_of(job, &advice);
+    hf_advice_release(&advice);
+    hf_restore_add_commands(visitor->cli, visitor->cli, hf_text_or(a->directory, NULL), entry);
     if (visitor->cli->output == HF_CLI_TABLE && json_array_size(a->jobs) > 0)
         hf_cli_print(visitor->cli->out, "\n");
     if (visitor->cli->output != HF_CLI_JSON && !a->wants_one_path)
@@ -91,7 +93,7 @@ static enum hf_status advise_daemon(struct advice *a, struct hf_error *err)
 static enum hf_status advise_directory(struct advice *a, const char *text, const char *job,
                                        struct hf_error *err)
 {
-    char directory[HF_GC_FILES_PATH_MAX];
+    char *directory = a->directory;
 
     if (job != NULL && !hf_gc_job_is_valid(HF_BYTES_OF_STRING(job)))
         return hf_error_set(err, HF_NOT_FOUND,
@@ -124,12 +126,18 @@ static enum hf_status advise_directory(struct advice *a, const char *text, const
     return HF_OK;
 }
 
-/* Flink writes a cluster ID as a path too, and on ZooKeeper it may have several segments. */
-static bool is_directory(struct hf_cli *cli, const char *text)
+/* The sources report a daemon that does not respond. */
+static void add_evidence(struct advice *a)
 {
-    return text != NULL && !hf_ha_sources_given(cli) && !cli->opt.holdfast &&
-           (hf_gc_is_location(text) ? text[0] != '/' || access(text, F_OK) == 0
-                                    : hf_gc_is_relative_directory(cli, text));
+    struct hf_cli *cli = a->visitor.cli;
+    struct hf_error why = {0};
+
+    hf_restore_add_roots(&a->visitor);
+    if (a->folder[0] != '\0')
+        hf_storage_index_add_mirror(&a->visitor.is.index, a->folder);
+    if ((!hf_ha_sources_given(cli) || hf_cli_daemon_is_source(cli)) &&
+        hf_restore_add_records(&a->visitor, a->access, cli->args[0], &why) != HF_OK)
+        a->unread_records = why;
 }
 
 static enum hf_status advise_scope(struct advice *a, struct hf_error *err)
@@ -139,7 +147,7 @@ static enum hf_status advise_scope(struct advice *a, struct hf_error *err)
     const char *first = cli->args[0];
     bool has_source = hf_ha_sources_given(cli) || cli->opt.holdfast || cli->opt.all_namespaces;
     bool is_job = cli->arg_count == 1 && hf_gc_job_is_valid(HF_BYTES_OF_STRING(first));
-    bool has_directory = is_directory(cli, first);
+    bool has_directory = hf_restore_is_directory(cli, first);
 
     if (has_directory && folder != NULL)
         return hf_error_set(err, HF_INVALID,
@@ -151,11 +159,12 @@ static enum hf_status advise_scope(struct advice *a, struct hf_error *err)
     enum hf_status status =
         cli->opt.folder != NULL ? hf_gc_location(cli->opt.folder, a->folder, err) : HF_OK;
     a->visitor.is.job = cli->args[1];
-    if (status == HF_OK)
-        status = hf_ha_sources_given(cli)
-                     ? hf_restore_from_stock_flink(&a->visitor, first, first == NULL, err)
-                     : advise_daemon(a, err);
-    return status;
+    if (status != HF_OK)
+        return status;
+    add_evidence(a);
+    return hf_ha_sources_given(cli)
+               ? hf_restore_from_stock_flink(&a->visitor, first, first == NULL, err)
+               : advise_daemon(a, err);
 }
 
 static int refuse_empty(const struct hf_cli *cli)
@@ -171,37 +180,81 @@ static int refuse_empty(const struct hf_cli *cli)
                          is_everywhere ? "" : cli->namespace_);
 }
 
-static int run_restore_advice(struct hf_cli *cli)
+/* A name stands for all runs of a job, which get one answer. Returns the exit code, or -1 if no job has
+ * the name. */
+static int advise_name(struct hf_cli *cli, struct hf_restore_access *access)
 {
-    hf_auto_free struct hf_config *config = NULL;
+    struct hf_restore_result result;
+    struct hf_error err = {0};
+    int code = -1;
+
+    enum hf_status status = hf_restore_search(cli, access, &result, &err);
+    if (status == HF_OK && cli->output == HF_CLI_JSON)
+        hf_cli_end_json(cli, json_pack("{s:[O]}", "jobs", result.answer));
+    else if (status == HF_OK)
+        hf_restore_print(cli, result.answer);
+    if (status == HF_OK || status == HF_CONFLICT)
+        code = status == HF_OK ? hf_status_exit(result.status)
+                               : hf_restore_refuse(cli, result.answer, &err);
+    hf_restore_result_release(&result);
+    return code;
+}
+
+static bool has_job_name(struct hf_cli *cli)
+{
+    const char *job = cli->args[1];
+
+    return job != NULL && job[strspn(job, "0123456789abcdefABCDEF")] != '\0' &&
+           !hf_restore_is_directory(cli, cli->args[0]);
+}
+
+static int advise_all(struct hf_cli *cli, struct hf_restore_access *access)
+{
+    json_auto_t *jobs = json_array();
+    struct advice a = {.visitor = hf_restore_visitor_of(cli, &access->places, advise),
+                       .access = access,
+                       .jobs = jobs};
     struct hf_error err = {0};
 
-    if (hf_cli_config(cli, &config, &err) != HF_OK)
-        return hf_cli_fail(&err);
-    /* The defaults take credentials from the environment. */
-    if (config == NULL) {
-        config = hf_calloc(1, sizeof *config);
-        if (config == NULL)
-            return hf_cli_refuse(HF_NO_MEMORY, "out of memory");
-        hf_config_init(config);
-    }
-    struct hf_files_by_uri places = {.config = config, .shows_placeholders = true};
-    json_auto_t *jobs = json_array();
-    struct advice a = {.visitor = hf_restore_visitor_of(cli, &places, advise), .jobs = jobs};
     enum hf_status status = advise_scope(&a, &err);
     if (status == HF_OK && !a.visitor.is.has_mirror && (cli->opt.all || cli->opt.older_than.given))
         status = hf_cli_unused(cli, &err, "%s outside a mirror",
                                cli->opt.all ? "--all" : "--older-than");
-    hf_roots_release(&a.visitor.is.roots);
+    hf_inventory_release(&a.visitor.is);
     json_decref(a.peers.at_daemon);
-    hf_files_by_uri_release(&places);
+    const bool is_unknown = (status == HF_OK || status == HF_NOT_FOUND) &&
+                            json_array_size(jobs) == 0 && a.directory[0] == '\0' &&
+                            cli->args[0] != NULL && !has_job_name(cli) && !hf_ha_sources_given(cli);
+    const int code = is_unknown ? advise_name(cli, access) : -1;
+    if (code >= 0)
+        return code;
     if (status != HF_OK)
         return hf_cli_fail(&err);
     if (cli->output == HF_CLI_JSON)
         hf_cli_end_json(cli, json_pack("{s:O}", "jobs", jobs));
+    if (a.unread_records.status != HF_OK && !hf_ha_sources_given(cli)) {
+        hf_cli_warn("the daemon's records of runs were not read: %s", a.unread_records.text);
+        a.visitor.is.is_incomplete = true;
+    }
     if (a.visitor.is.is_incomplete)
         note_status(&a, HF_UNAVAILABLE);
     return json_array_size(jobs) > 0 ? hf_status_exit(a.worst) : refuse_empty(cli);
+}
+
+static int run_restore_advice(struct hf_cli *cli)
+{
+    struct hf_restore_access access = {0};
+    struct hf_error err = {0};
+    int code = -1;
+
+    if (hf_restore_access_open(cli, &access, &err) != HF_OK)
+        code = hf_cli_fail(&err);
+    else if (has_job_name(cli))
+        code = advise_name(cli, &access);
+    if (code < 0)
+        code = advise_all(cli, &access);
+    hf_restore_access_close(&access);
+    return code;
 }
 
 const struct hf_cli_command hf_command_checkpoints_restore_advice = {
@@ -209,8 +262,10 @@ const struct hf_cli_command hf_command_checkpoints_restore_advice = {
     .args = "[CLUSTER|DIR] [JOB]",
     .summary = "Show the newest restorable checkpoint or savepoint of each job",
     .description =
-        "Verifies the checkpoints in the job's HA metadata and in its directory, newest first. "
-        "Prints the first restorable one, the reason for each skipped one, and the `flink run` or "
+        "The read-only form of `holdfast recover`, which also covers several jobs. It "
+        "verifies the checkpoints in the job's HA metadata and in its directory, newest first. "
+        "It prints the first restorable one, the reason for each skipped one, and the `flink run` "
+        "or "
         "`kubectl patch` command. A directory or a mirror needs no daemon and no HA metadata. With "
         "--kubernetes or -f, CLUSTER may be a FlinkDeployment or FlinkSessionJob whose HA metadata "
         "is gone. Without arguments, covers all clusters of the namespace.",
@@ -241,6 +296,7 @@ const struct hf_cli_command hf_command_checkpoints_restore_advice = {
                  {"checkpoints restore-advice --folder s3://bucket/checkpoints",
                   "Show the advice for every job in a directory, without a daemon"}},
     .exits = {{4, "the cluster, job or directory does not exist, or a job has no checkpoint"},
-              {8, "a checkpoint that may be the right one was not checked"},
+              {5, "a name matches unrelated jobs"},
+              {8, "a checkpoint that may be the right one was not checked, or is in the trash"},
               {10, "a job has checkpoints, but none is restorable"}},
 };

@@ -70,7 +70,7 @@ static void read_names(struct hf_cli_mirror_jobs *jobs)
     if (hf_cli_daemon_is_source(jobs->cli) &&
         hf_restore_from_all_clusters(&s.visitor, &failure, &err) != HF_OK)
         hf_cli_warn("the names of the jobs are not recorded: %s", err.text);
-    hf_roots_release(&s.visitor.is.roots);
+    hf_inventory_release(&s.visitor.is);
     json_decref(jobs->names);
     jobs->names = s.found;
     jobs->named_at_ms = hf_clock_now_ms();

@@ -13,7 +13,7 @@ struct hf_restore_visitor {
     bool skips_observed;
 };
 
-/* Takes the request from the options. Release is.roots afterwards. */
+/* Takes the request from the options. Call hf_inventory_release afterwards. */
 struct hf_restore_visitor hf_restore_visitor_of(struct hf_cli *cli, struct hf_files_by_uri *places,
                                                 void (*visit)(struct hf_inventory *inventory,
                                                               struct hf_inventory_job *job));

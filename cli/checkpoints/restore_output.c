@@ -2,179 +2,88 @@
 
 #include "base/date.h"
 #include "base/text.h"
-#include "cli/checkpoints/restore_operator.h"
+#include "cli/common/command.h"
+#include "cli/common/follow_up.h"
+#include "cli/common/ha_service.h"
 #include "cli/common/output.h"
+#include "gc/files.h"
 
-#include <stdlib.h>
+#include <string.h>
 
-/* The option is --claimMode since Flink 1.20 and --restoreMode since 1.15. NULL: an older version. */
-static const char *claim_option(const char *version)
+enum { RUNS_SHOWN_MAX = 5 };
+
+/* ------------------------------------------------------------------------------ commands */
+
+static void set_command(json_t *object, const struct hf_buf *line)
 {
-    long major = strtol(version, NULL, 10);
-    const char *dot = strchr(version, '.');
-    long minor = dot != NULL ? strtol(dot + 1, NULL, 10) : 0;
-
-    if (version[0] == '\0' || major >= 2 || (major == 1 && minor >= 20))
-        return "--claimMode";
-    return major == 1 && minor >= 15 ? "--restoreMode" : NULL;
+    if (line->failed == HF_OK)
+        json_object_set_new(object, "command", json_stringn((const char *)line->data, line->size));
 }
 
-static bool requires_claim(const json_t *candidate)
+static void add_start_command(const struct hf_cli *stock, json_t *entry)
 {
-    return json_is_true(json_object_get(candidate, "requires_claim"));
+    hf_auto_buf struct hf_buf line = HF_BUF((size_t)8 * HF_GC_FILES_PATH_MAX);
+    const json_t *words = json_object_get(entry, "command_words");
+    const bool is_patch = json_object_get(entry, "resource") != NULL;
+    char word[2 * HF_GC_FILES_PATH_MAX];
+
+    if (words == NULL)
+        return;
+    hf_buf_append_string(&line, json_string_value(json_array_get(words, 0)));
+    if (is_patch && hf_ha_names_kubernetes(&stock->opt))
+        hf_cli_access_add(stock, HF_ACCESS_KUBERNETES, &line);
+    for (size_t i = 1; i < json_array_size(words); i++) {
+        if (!hf_cli_shell_word(json_string_value(json_array_get(words, i)), word, sizeof word))
+            return;
+        hf_buf_append_format(&line, " %s", word);
+    }
+    if (!is_patch)
+        hf_buf_append_string(&line, " JAR [ARGUMENTS]");
+    set_command(entry, &line);
 }
 
-/* With NO_CLAIM, Flink leaves the checkpoint intact for another attempt. */
-static json_t *command_of(const struct hf_cli *cli, const struct hf_inventory_job *job,
-                          const json_t *chosen, json_t *notes)
+/* The `holdfast recover` command for one job, with the options of this command line. */
+static void add_recover_command(const struct hf_cli *cli, const char *where, bool is_directory,
+                                const char *job, json_t *object)
 {
-    const char *path = hf_json_text(chosen, "path");
-    const char *option = claim_option(hf_text_or(job->flink_version, ""));
-    char quoted[HF_GC_FILES_PATH_MAX];
+    hf_auto_buf struct hf_buf line = HF_BUF((size_t)8 * HF_GC_FILES_PATH_MAX);
 
-    if (job->resource != NULL)
-        return hf_restore_patch_command(cli, job->resource, path, requires_claim(chosen), notes);
-    if (!hf_cli_shell_word(path, quoted, sizeof quoted))
-        return NULL;
-    if (option == NULL)
-        return json_sprintf("flink run -d -s %s JAR [ARGUMENTS]", quoted);
-    if (!json_is_true(json_object_get(chosen, "savepoint")) && !job->history.runs &&
-        !requires_claim(chosen))
-        json_array_append_new(notes,
-                              json_string("with NO_CLAIM, Flink never deletes the checkpoint's "
-                                          "files; delete them when they are no longer needed"));
-    return json_sprintf("flink run -d -s %s %s %s JAR [ARGUMENTS]", quoted, option,
-                        requires_claim(chosen) ? "CLAIM" : "NO_CLAIM");
+    hf_buf_append_string(&line, "holdfast recover");
+    if (where[0] != '\0')
+        hf_cli_word_add(&line, where);
+    if (job[0] != '\0')
+        hf_cli_word_add(&line, job);
+    hf_cli_options_add(cli, "config flink-conf to-config storage", &line);
+    if (!is_directory || cli->args[0] != NULL)
+        hf_cli_options_add(cli, "folder", &line);
+    if (!is_directory)
+        hf_cli_options_add(cli,
+                           HF_CLI_DAEMON
+                           "kubernetes kubeconfig context file zookeeper "
+                           "zookeeper-root holdfast",
+                           &line);
+    set_command(object, &line);
 }
 
-/* A copy without the members that only the selection uses. JSON null for NULL. */
-static json_t *candidate_json(json_t *candidate)
+void hf_restore_add_commands(const struct hf_cli *cli, const struct hf_cli *stock,
+                             const char *directory, json_t *entry)
 {
-    static const char *const internal[] = {"origin",    "written_ms", "handle",         "unread",
-                                           "why",       "warning",    "doubt",          "demoted",
-                                           "displaced", "rival",      "is_rival_higher"};
-    json_t *copy = json_copy(candidate);
-
-    for (size_t i = 0; i < HF_COUNT_OF(internal); i++)
-        json_object_del(copy, internal[i]);
-    if (json_object_get(copy, "path") == NULL)
-        json_object_set_new(copy, "path", json_null());
-    return copy != NULL ? copy : json_null();
-}
-
-static void describe_restore(const struct hf_inventory_job *job, const struct hf_selection *s,
-                             json_t *entry)
-{
-    json_t *restore = hf_json_member(entry, "restore");
-
-    json_object_set_new(restore, "from", candidate_json(s->chosen));
-    json_object_set_new(restore, "runs", json_boolean(job->history.runs));
-    json_object_set_new(
-        restore, "why",
-        json_string(s->chosen != NULL ? hf_json_text(s->chosen, "why") : s->reason.text));
-    json_object_update_existing_new(restore, json_pack("{s:n}", "or_else"));
-    if (s->fallback != NULL)
-        json_object_set_new(restore, "or_else", candidate_json(s->fallback));
-    if (s->verdict == HF_NOT_CHECKED || s->incomplete.status != HF_OK)
-        json_object_set_new(restore, "not_checked", json_true());
-    if (s->is_undecided)
-        json_object_set_new(restore, "undecided", json_true());
-    if (json_object_get(s->chosen, "rival") != NULL)
-        json_object_set(restore, "rival", json_object_get(s->chosen, "rival"));
-}
-
-static json_t *notes_of(const struct hf_inventory_job *job, const struct hf_advice *advice)
-{
-    const struct hf_selection *s = &advice->selection;
-    json_t *notes = json_array();
-
-    if (advice->lost_program.status != HF_OK)
-        json_array_append_new(
-            notes, json_sprintf("a JobManager cannot recover the job, so it must be resubmitted "
-                                "with its JAR: %s",
-                                advice->lost_program.text));
-    if (s->chosen != NULL && job->restore_points != NULL)
-        json_array_append_new(
-            notes, json_string("the job repeats the output that it wrote after this checkpoint"));
-    if (s->chosen == NULL)
-        json_array_append_new(notes, json_string("to search for a savepoint of the job, use "
-                                                 "--folder SAVEPOINT_DIR"));
-    if (job->history.runs && s->verdict == HF_RESTORABLE && json_array_size(s->skipped) > 0)
-        json_array_append_new(
-            notes, json_string("the job appears to be running. If it keeps restarting, do not "
-                               "cancel it unless it has RETAIN_ON_CANCELLATION: Flink would delete "
-                               "this checkpoint"));
-    else if (job->history.runs)
-        json_array_append_new(
-            notes, json_string("the job appears to be running. If it still completes checkpoints, "
-                               "stop it with `flink stop JOB`, which takes a newer savepoint. A "
-                               "job that keeps restarting cannot take one"));
-    if (json_is_true(
-            json_object_get(json_object_get(job->observed, "restore"), "savepoint_under_way")))
-        json_array_append_new(notes,
-                              json_string("a savepoint was in progress at the last poll; pass its "
-                                          "target directory with --folder to consider it"));
-    return notes;
-}
-
-static json_t *entry_of(const struct hf_inventory_job *job)
-{
-    json_t *entry = job->observed != NULL
-                        ? json_incref(job->observed)
-                        : json_pack("{s:s, s:s, s:s*}", "id", job->history.job, "state", job->state,
-                                    "name", hf_text_or(job->name, NULL));
-
-    json_object_update_new(entry, json_pack("{s:s*, s:s*, s:s*, s:O*}", "cluster",
-                                            hf_text_or(job->shown_cluster, NULL), "original",
-                                            hf_text_or(job->original, NULL), "directory",
-                                            job->found_in, "restore_points", job->restore_points));
-    return entry;
-}
-
-json_t *hf_restore_describe(const struct hf_cli *cli, const struct hf_inventory_job *job,
-                            const struct hf_advice *advice)
-{
-    const struct hf_selection *s = &advice->selection;
-    json_t *entry = entry_of(job);
-    json_t *skipped = json_array();
-    json_t *warnings = json_copy(s->warnings);
-    json_t *notes = notes_of(job, advice);
-    json_t *candidate;
+    json_t *put_back = json_object_get(entry, "put_back");
+    const char *cluster = hf_text_or(hf_json_text(entry, "cluster"), hf_text_or(cli->args[0], ""));
+    json_t *run;
     size_t i;
 
-    json_array_foreach(s->skipped, i, candidate)
-        json_array_append_new(skipped, candidate_json(candidate));
-    if (s->verdict == HF_RESTORABLE && s->incomplete.status != HF_OK)
-        json_array_insert_new(
-            warnings, 0,
-            json_sprintf("%s%s", s->is_undecided ? "" : "a newer checkpoint may exist: ",
-                         s->incomplete.text));
-    if (requires_claim(s->chosen))
-        json_array_append_new(
-            warnings,
-            json_string("the checkpoint has changelog state, so it requires the claim mode "
-                        "CLAIM. The restored job then owns the checkpoint and deletes it"));
-    describe_restore(job, s, entry);
-    json_object_set_new(entry, "verdict", json_string(hf_restorability_name(s->verdict)));
-    json_object_set_new(entry, "reason", json_string(s->reason.text));
-    json_object_set_new(entry, "skipped", skipped);
-    json_object_set_new(entry, "warnings", warnings);
-    json_object_set_new(entry, "notes", notes);
-    if (job->resource != NULL)
-        json_object_set_new(
-            entry, "resource",
-            json_pack("{s:s, s:s, s:s}", "kind", hf_json_text(job->resource, "kind"), "namespace",
-                      hf_json_text(job->resource, "namespace"), "name",
-                      hf_json_text(job->resource, "name")));
-    json_object_set_new(
-        entry, "readable",
-        s->verdict == HF_RESTORABLE
-            ? json_string("yes: all its files exist")
-            : json_sprintf("%s: %s", s->verdict == HF_NOT_CHECKED ? "not seen" : "no",
-                           hf_json_text(entry, "reason")));
-    if (s->chosen != NULL && !s->is_undecided)
-        json_object_set_new(entry, "command", command_of(cli, job, s->chosen, notes));
-    return entry;
+    add_start_command(stock, entry);
+    if (put_back != NULL && !cli->command->changes)
+        add_recover_command(cli, hf_text_or(directory, cluster), directory != NULL,
+                            hf_json_text(entry, "id"), put_back);
+    json_array_foreach(json_object_get(entry, "runs"), i, run)
+    {
+        const char *own = hf_json_text(run, "directory");
+        const char *where = hf_text_or(own, hf_text_or(directory, hf_json_text(run, "cluster")));
+        add_recover_command(cli, where, own[0] != '\0' || directory != NULL,
+                            own[0] != '\0' ? "" : hf_json_text(run, "id"), run);
+    }
 }
 
 /* ---------------------------------------------------------------------------------- text */
@@ -194,9 +103,43 @@ static const char *name_of(const json_t *candidate, char out[HF_CLI_CELL_SIZE])
     return out;
 }
 
+/* "3 files (1.2 MiB) of checkpoint 812 from the mirror" */
+static const char *put_back_text(const json_t *put_back, char out[2 * HF_CLI_CELL_SIZE])
+{
+    const json_int_t count = hf_json_int(put_back, "files");
+    const json_int_t from_trash = hf_json_int(put_back, "from_trash");
+    const char *command = hf_json_text(put_back, "command");
+    char name[HF_CLI_CELL_SIZE];
+    char size[32];
+
+    snprintf(out, (size_t)2 * HF_CLI_CELL_SIZE,
+             "%lld file%s (%s) of %.300s can be put back from %s%s%s%.1400s%s", (long long)count,
+             count == 1 ? "" : "s", hf_cli_bytes(hf_json_int(put_back, "bytes"), size),
+             name_of(put_back, name),
+             from_trash == count ? "the trash"
+             : from_trash == 0   ? "the mirror"
+                                 : "the trash and the mirror",
+             json_is_true(json_object_get(put_back, "heals_job"))
+                 ? ", so that the job recovers without a resubmission"
+                 : "",
+             command[0] != '\0' ? "; run `" : "", command, command[0] != '\0' ? "`" : "");
+    return out;
+}
+
+/* An answer of a search has "path" only if it is certain. */
+static const char *certain_path(const json_t *entry, const json_t *from)
+{
+    if (json_object_get(entry, "runs") != NULL)
+        return hf_json_text(entry, "path");
+    return json_object_get(json_object_get(entry, "restore"), "undecided") == NULL
+               ? hf_json_text(from, "path")
+               : "";
+}
+
 static void print_path(const struct hf_cli *cli, const json_t *entry, const json_t *from)
 {
     const char *id = hf_text_or(hf_json_text(entry, "id"), "-");
+    const json_t *restore = json_object_get(entry, "restore");
     char name[HF_CLI_CELL_SIZE];
     const json_t *each;
     size_t i;
@@ -209,9 +152,18 @@ static void print_path(const struct hf_cli *cli, const json_t *entry, const json
     if (hf_json_text(entry, "reason")[0] != '\0')
         hf_cli_warn("job %s: %s: %s", id, hf_json_text(entry, "verdict"),
                     hf_json_text(entry, "reason"));
-    if (json_is_object(from) &&
-        json_object_get(json_object_get(entry, "restore"), "undecided") == NULL)
-        hf_cli_print(cli->out, "%s\n", hf_json_text(from, "path"));
+    if (json_object_get(entry, "put_back") != NULL)
+        hf_cli_warn(
+            "job %s: %s", id,
+            put_back_text(json_object_get(entry, "put_back"), (char[2 * HF_CLI_CELL_SIZE]){0}));
+    if (certain_path(entry, from)[0] == '\0')
+        return;
+    if (json_object_get(entry, "runs") != NULL && json_is_true(json_object_get(restore, "runs")))
+        hf_cli_warn("job %s appears to be running; stop it before you start it again", id);
+    if (json_object_get(entry, "runs") != NULL &&
+        json_is_true(json_object_get(restore, "new_job_id")))
+        hf_cli_warn("job %s may have had newer state, so start it with a new job ID", id);
+    hf_cli_print(cli->out, "%s\n", certain_path(entry, from));
 }
 
 static void print_choice(FILE *out, const json_t *entry, const json_t *from)
@@ -254,11 +206,63 @@ static void print_points(FILE *out, const json_t *entry)
     }
 }
 
+/* "4c3f…91 (orders) in shop, failed, checkpoint 812, 2h old" */
+static void print_run(FILE *out, const char *start, const json_t *run)
+{
+    const json_t *newest = json_object_get(run, "newest");
+    const char *job_name = hf_json_text(run, "name");
+    const char *place = hf_text_or(hf_json_text(run, "cluster"), hf_json_text(run, "directory"));
+    const bool has_age = hf_json_int(newest, "completed_ms") != 0;
+    char name[HF_CLI_CELL_SIZE];
+    char age[32];
+
+    hf_cli_print(
+        out, "%s%s%s%s%s%s%s, %s, %s%s%s%s\n", start, hf_text_or(hf_json_text(run, "id"), "-"),
+        job_name[0] != '\0' ? " (" : "", job_name, job_name[0] != '\0' ? ")" : "",
+        place[0] != '\0' ? " in " : "", place, hf_json_text(run, "state"),
+        json_is_object(newest) ? name_of(newest, name) : "no checkpoint of its own",
+        has_age ? ", " : "", has_age ? hf_cli_age(hf_json_int(newest, "completed_ms"), age) : "",
+        has_age ? " old" : "");
+}
+
+static void print_runs(FILE *out, const json_t *entry)
+{
+    const json_t *runs = json_object_get(entry, "runs");
+    const size_t count = json_array_size(runs);
+
+    for (size_t i = 0; count > 1 && i < count && i < RUNS_SHOWN_MAX; i++)
+        print_run(out, "run       ", json_array_get(runs, i));
+    if (count > RUNS_SHOWN_MAX)
+        hf_cli_print(out, "run       and %zu earlier ones, which -o json lists\n",
+                     count - RUNS_SHOWN_MAX);
+}
+
+int hf_restore_refuse(struct hf_cli *cli, const json_t *answer, const struct hf_error *err)
+{
+    const json_t *runs = json_object_get(answer, "runs");
+    const json_t *run;
+    size_t i;
+
+    if (err->status != HF_CONFLICT || runs == NULL)
+        return hf_cli_fail(err);
+    const int code = hf_cli_refuse(
+        HF_CONFLICT, "%zu jobs match, and %s. Choose one:", json_array_size(runs), err->text);
+    json_array_foreach(runs, i, run)
+    {
+        print_run(stderr, "  ", run);
+        hf_cli_print(stderr, "    %s\n", hf_json_text(run, "command"));
+    }
+    if (cli->output == HF_CLI_JSON)
+        hf_cli_print_json(cli, answer);
+    return code;
+}
+
 void hf_restore_print(const struct hf_cli *cli, const json_t *entry)
 {
     const json_t *restore = json_object_get(entry, "restore");
     const json_t *fallback = json_object_get(restore, "or_else");
     const json_t *resource = json_object_get(entry, "resource");
+    const json_t *end = json_object_get(entry, "end");
     const char *job_name = hf_json_text(entry, "name");
     bool has_name = job_name[0] != '\0';
     char name[HF_CLI_CELL_SIZE];
@@ -274,6 +278,9 @@ void hf_restore_print(const struct hf_cli *cli, const json_t *entry)
     hf_cli_print(cli->out, "job       %s%s%s%s, %s\n", hf_text_or(hf_json_text(entry, "id"), "-"),
                  has_name ? " (" : "", job_name, has_name ? ")" : "",
                  hf_cli_text(entry, "state", "-"));
+    if (end != NULL)
+        hf_cli_print(cli->out, "end       %s%s%s\n", hf_json_text(end, "status"),
+                     hf_json_text(end, "cause")[0] != '\0' ? ": " : "", hf_json_text(end, "cause"));
     if (resource != NULL)
         hf_cli_print(cli->out, "resource  %s %s/%s\n", hf_json_text(resource, "kind"),
                      hf_json_text(resource, "namespace"), hf_json_text(resource, "name"));
@@ -289,6 +296,11 @@ void hf_restore_print(const struct hf_cli *cli, const json_t *entry)
     if (json_is_object(fallback))
         hf_cli_print(cli->out, "or else   %s, which is older but restorable\n",
                      hf_json_text(fallback, "path"));
+    print_runs(cli->out, entry);
+    if (json_object_get(entry, "put_back") != NULL)
+        hf_cli_print(
+            cli->out, "repair    %s\n",
+            put_back_text(json_object_get(entry, "put_back"), (char[2 * HF_CLI_CELL_SIZE]){0}));
     if (cli->opt.all)
         print_points(cli->out, entry);
     if (json_object_get(entry, "command") != NULL)

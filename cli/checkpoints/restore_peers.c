@@ -43,7 +43,7 @@ static void load(struct hf_restore_peers *p)
     hf_roots_release(&roots);
 }
 
-const char *hf_restore_other_cluster(void *arg, const char *job, const char *directory)
+static const char *other_cluster(void *arg, const char *job, const char *directory)
 {
     struct hf_restore_peers *p = arg;
 
@@ -56,4 +56,13 @@ const char *hf_restore_other_cluster(void *arg, const char *job, const char *dir
         .jobs = p->at_daemon,
         .is_from_stock_flink = hf_ha_sources_given(p->visitor->cli)};
     return other != NULL ? other : hf_namesake_at_daemon(&at_daemon, p->job, directory, p->name);
+}
+
+void hf_restore_peers_attach(struct hf_restore_peers *peers, struct hf_restore_visitor *visitor,
+                             struct hf_inventory_job *job)
+{
+    peers->visitor = visitor;
+    peers->job = job;
+    job->history.other_cluster = job->cluster != NULL ? other_cluster : NULL;
+    job->history.arg = peers;
 }

@@ -6,7 +6,7 @@
 #include "cli/checkpoints/restore.h"
 #include "maintenance/inventory/resources.h"
 
-/* The caller sets the first two members, and zeroes the others. */
+/* Initially zero. */
 struct hf_restore_peers {
     struct hf_restore_visitor *visitor;
     /* The job that is being advised. */
@@ -19,7 +19,8 @@ struct hf_restore_peers {
     char name[HF_RESOURCE_NAME_SIZE];
 };
 
-/* hf_job_history.other_cluster. arg: a struct hf_restore_peers. */
-const char *hf_restore_other_cluster(void *arg, const char *job, const char *directory);
+/* Sets hf_job_history.other_cluster of a job that is about to be advised. */
+void hf_restore_peers_attach(struct hf_restore_peers *peers, struct hf_restore_visitor *visitor,
+                             struct hf_inventory_job *job);
 
 #endif

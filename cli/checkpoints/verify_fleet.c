@@ -203,8 +203,8 @@ static int results_print(struct hf_cli *cli, json_t *jobs)
                      restorable, broken, unchecked);
         if (broken > 0)
             hf_cli_print(cli->out,
-                         "Run `holdfast checkpoints restore-advice CLUSTER JOB` to find "
-                         "the checkpoint to restore from.\n");
+                         "Run `holdfast recover CLUSTER JOB` to put missing files back, or to "
+                         "find the checkpoint to restore from.\n");
     }
     if (broken > 0 || unchecked > 0)
         return hf_status_exit(broken > 0 ? HF_CORRUPT : HF_UNAVAILABLE);

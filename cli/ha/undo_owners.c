@@ -9,7 +9,8 @@
 
 bool hf_cli_is_undo(const struct hf_cli *cli)
 {
-    return cli->opt.undo || (hf_cli_has_word(cli->command->name, "undo") && cli->command->changes);
+    return cli->opt.undo || strcmp(cli->command->name, "recover") == 0 ||
+           (hf_cli_has_word(cli->command->name, "undo") && cli->command->changes);
 }
 
 static void print_remedy(const char *uri, const json_t *entry)

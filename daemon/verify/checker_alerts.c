@@ -42,21 +42,19 @@ static void alert_raise(struct hf_checker *c, const struct hf_checked_job *job)
     const struct hf_listed_job *l = &job->entry.listed;
     const struct hf_alert_labels labels = {.path = l->cluster, .job = l->id};
     const struct hf_cluster_label label = hf_cluster_label(l->cluster);
-    /* The daemon's API has the checkpoints of such a cluster only while it is observed. */
-    bool needs_quorum =
-        l->kind == HF_SOURCE_ZOOKEEPER && !hf_observer_watches(c->observer, l->cluster);
     char advice[2 * HF_ALERT_TEXT_MAX];
     char name[HF_JOB_NAME_SIZE];
 
-    bool resubmits = needs_submission(job->failure);
-    snprintf(
-        advice, sizeof advice,
-        "If the job is still running, take a savepoint now. Then %s `holdfast checkpoints "
-        "restore-advice %s %s%s`%s",
-        resubmits ? "resubmit the job with its JAR, from that savepoint or the path from" : "run",
-        needs_quorum ? label.text + strlen("default/") : label.text, l->id,
-        needs_quorum ? " --zookeeper HOSTS" : "",
-        resubmits ? "" : ", with --folder for that savepoint");
+    if (needs_submission(job->failure))
+        snprintf(advice, sizeof advice,
+                 "If the job is still running, take a savepoint now. Then resubmit the job with "
+                 "its JAR, from that savepoint or the path from `holdfast recover %s %s`",
+                 label.text, l->id);
+    else
+        snprintf(advice, sizeof advice,
+                 "Run `holdfast recover %s %s`. If it cannot put the files back and the job is "
+                 "still running, take a savepoint now, and add --folder for it",
+                 label.text, l->id);
     if (strstr(job->failure, HF_VERIFY_REFUSED) != NULL)
         snprintf(advice, sizeof advice,
                  "Add a rule to security.access-file, or change the job's checkpoint directory");

@@ -131,7 +131,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Job {{ $labels.flink_job }} of {{ $labels.flink_namespace }}/{{ $labels.flink_cluster }} cannot be restored"
-          description: "Its next failover will fail. If the job is still running, take a savepoint now. Then run `holdfast checkpoints restore-advice {{ $labels.flink_namespace }}/{{ $labels.flink_cluster }} {{ $labels.flink_job }}`, with --folder for that savepoint. If a JAR or the job graph is missing, resubmit the job with its JAR."
+          description: "Its next failover will fail. Run `holdfast recover {{ $labels.flink_namespace }}/{{ $labels.flink_cluster }} {{ $labels.flink_job }}`. If it cannot put the files back and the job is still running, take a savepoint now, and add --folder for it. If a JAR or the job graph is missing, resubmit the job with its JAR."
       - alert: HoldfastMirrorBehind
         expr: max by (job) (holdfast_mirror_behind_jobs) > 0
         labels: {severity: warning}

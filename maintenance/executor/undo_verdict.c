@@ -8,9 +8,6 @@
 
 #include <string.h>
 
-/* How the verifier begins the problem of a file that does not exist. */
-#define MISSING "is missing"
-
 static bool is_elsewhere(const void *arg, const char *uri)
 {
     const struct hf_gc_store *store = arg;
@@ -112,7 +109,8 @@ static enum hf_status classify(const struct hf_gc_store *store, const struct hf_
     json_array_foreach(*out_fault == HF_UNDO_CORRUPT ? v->problems : NULL, i, problem)
     {
         const char *file = hf_json_text(problem, "path");
-        if (strncmp(hf_json_text(problem, "problem"), MISSING, strlen(MISSING)) != 0)
+        if (strncmp(hf_json_text(problem, "problem"), HF_VERIFY_MISSING,
+                    strlen(HF_VERIFY_MISSING)) != 0)
             continue;
         enum hf_status status = lacks_moved_file || !is_exclusive(file, v->directory)
                                     ? HF_OK

@@ -239,7 +239,13 @@ static enum hf_status visit_stored(struct cluster *c, json_t *stored, struct hf_
                                                .runs = strcmp(state, "running") == 0},
                                    .state = state,
                                    .name = json_string_value(json_object_get(stored, "name")),
-                                   .resource = resource};
+                                   .resource = resource,
+                                   .owner = hf_json_text(c->about, "owner_name")};
+    job.is_unfinished =
+        strcmp(state, "ended") != 0 && strcmp(state, "ending") != 0 &&
+        (json_array_size(recorded) > 0 || json_is_object(json_object_get(stored, "graph")));
+    job.is_in_session = json_is_string(json_object_get(c->about, "holder")) &&
+                        (!job.is_unfinished || hf_json_int(c->about, "graphs") > 1);
     /* The counter is deleted when the job ends. */
     if (strcmp(state, "ended") == 0)
         job.history.next_id = 0;

@@ -121,10 +121,12 @@ static void take_directory(struct search *s, const char *top, const struct hf_su
         not_searched(s, top, &why);
         return;
     }
+    if (wants_all && (d->kind != HF_SURVEY_SAVEPOINT || s->inventory->defers_mirrors))
+        hf_storage_index_take(&s->inventory->index, uri, d);
     if (d->kind == HF_SURVEY_JOB ||
         (d->kind == HF_SURVEY_CHECKPOINTS && d->checkpoint_count > (size_t)is_single(d)))
         add_job(s, d->job, uri);
-    if (d->kind == HF_SURVEY_MIRROR) {
+    if (d->kind == HF_SURVEY_MIRROR && !s->inventory->defers_mirrors) {
         search_mirror(s, uri, &status, &why);
     } else if (d->kind == HF_SURVEY_SAVEPOINT && wants_all) {
         *strrchr(uri, '/') = '\0';
@@ -244,6 +246,6 @@ enum hf_status hf_inventory_of_directory(struct hf_inventory *inventory, const c
     if (s.unsearched > 0)
         inventory->warn("%zu director%s not searched; the first is %s", s.unsearched,
                         s.unsearched == 1 ? "y was" : "ies were", s.first_failure);
-    inventory->is_incomplete = s.unsearched > 0;
+    inventory->is_incomplete = inventory->is_incomplete || s.unsearched > 0;
     return HF_OK;
 }

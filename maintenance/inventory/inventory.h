@@ -6,6 +6,8 @@
 #ifndef HF_MAINTENANCE_INVENTORY_INVENTORY_H
 #define HF_MAINTENANCE_INVENTORY_INVENTORY_H
 
+#include "maintenance/inventory/run_records.h"
+#include "maintenance/inventory/storage_index.h"
 #include "maintenance/roots/roots.h"
 #include "maintenance/verify/selection.h"
 
@@ -34,12 +36,21 @@ struct hf_inventory_job {
     json_t *restore_points;
     /* The daemon's entry of an observed job, which the output extends. */
     json_t *observed;
+    /* HA metadata has the job, so the cluster's next JobManager would recover it. */
+    bool is_unfinished;
+    /* The cluster has a leader, and runs other jobs or has outlived this one. */
+    bool is_in_session;
+    /* The cluster's owner on Kubernetes, such as "Deployment NAMESPACE/NAME". */
+    const char *owner;
+    /* The daemon's record of the job's last run (run_records.h). hf_advise sets it. */
+    const json_t *run;
 };
 
 struct hf_inventory {
     struct hf_files_by_uri *places;
-    /* The only job that is wanted, or NULL. */
+    /* The only job that is wanted, or NULL; and the same for several, as the keys of an object. */
     const char *job;
+    const json_t *jobs;
     /* In a mirror, only restore points of this age are candidates. */
     bool has_min_age;
     uint64_t min_age_ms;
@@ -47,8 +58,14 @@ struct hf_inventory {
     bool has_directory;
     /* A search of a directory visits only the directories that jobs write to. */
     bool wants_job_directories;
+    /* A search of a directory adds its savepoints and mirrors to `index`, and visits no mirror. */
+    bool defers_mirrors;
     void (*visit)(struct hf_inventory *inventory, struct hf_inventory_job *job);
     void (*warn)(const char *format, ...) HF_PRINTF(1, 2);
+
+    /* Further evidence for hf_advise, which the caller may provide. */
+    struct hf_run_records runs;
+    struct hf_storage_index index;
 
     /* Roots that a source has read anyway. They show which clusters share a job ID. */
     struct hf_roots roots;
@@ -60,7 +77,15 @@ struct hf_inventory {
 
 static inline bool hf_inventory_wants(const struct hf_inventory *inventory, const char *job)
 {
-    return inventory->job == NULL || strcmp(inventory->job, job) == 0;
+    return (inventory->job == NULL || strcmp(inventory->job, job) == 0) &&
+           (inventory->jobs == NULL || json_object_get(inventory->jobs, job) != NULL);
+}
+
+static inline void hf_inventory_release(struct hf_inventory *inventory)
+{
+    hf_roots_release(&inventory->roots);
+    hf_run_records_release(&inventory->runs);
+    hf_storage_index_release(&inventory->index);
 }
 
 /* All jobs that have checkpoints or savepoints in a directory or below it. They are the jobs that

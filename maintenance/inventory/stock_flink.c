@@ -148,7 +148,8 @@ static void visit_ha_job(const struct source *s, const struct hf_evidence *e, co
                                                .start = start.directory,
                                                .not_checked = json_string_value(unchecked),
                                                .runs = is_led(e)},
-                                   .cluster = cluster};
+                                   .cluster = cluster,
+                                   .is_unfinished = true};
 
     for (size_t i = 0; i < e->count_pointer; i++) {
         const struct hf_ev_pointer *p = &e->rows_pointer[i];

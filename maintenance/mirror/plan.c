@@ -97,10 +97,27 @@ static void ranges_sort(struct ranges *list)
 
 /* ---------------------------------------------------------------------------- the checkpoint */
 
+bool hf_mirror_source_key(const char *source, char key[HF_GC_FILES_PATH_MAX])
+{
+    char digest[HF_DIGEST_SIZE];
+
+    hf_location_parent(source, key);
+    hf_digest_of(HF_BYTES_OF_STRING(key), digest);
+    return hf_gc_path(key, NULL, "%.*s/%s", HF_MIRROR_KEY_SIZE, digest, hf_location_name(source)) ==
+           HF_OK;
+}
+
+const char *hf_mirror_whole_copy_key(const char *name)
+{
+    return strncmp(name, "files/", 6) == 0 && strlen(name) > KEY_AT + HF_MIRROR_KEY_SIZE &&
+                   strrchr(name, '/') == name + KEY_AT + HF_MIRROR_KEY_SIZE
+               ? name + KEY_AT
+               : NULL;
+}
+
 static bool source_of(const char *from, const struct hf_metadata_handle *handle,
                       char source[HF_GC_FILES_PATH_MAX], char key[HF_GC_FILES_PATH_MAX])
 {
-    char digest[HF_DIGEST_SIZE];
     struct hf_bytes path = handle->path;
 
     if (handle->kind == HF_METADATA_RELATIVE) {
@@ -109,12 +126,8 @@ static bool source_of(const char *from, const struct hf_metadata_handle *handle,
             return false;
         path = HF_BYTES_OF_STRING(key);
     }
-    if (!hf_location_spell(path, source) || !hf_gc_path_is_plain(hf_location_name(source)))
-        return false;
-    hf_location_parent(source, key);
-    hf_digest_of(HF_BYTES_OF_STRING(key), digest);
-    return hf_gc_path(key, NULL, "%.*s/%s", HF_MIRROR_KEY_SIZE, digest, hf_location_name(source)) ==
-           HF_OK;
+    return hf_location_spell(path, source) && hf_gc_path_is_plain(hf_location_name(source)) &&
+           hf_mirror_source_key(source, key);
 }
 
 static enum hf_status on_handle(void *arg, const struct hf_metadata_handle *handle)

@@ -41,4 +41,9 @@ void hf_mirror_plan_release(struct hf_mirror_plan *plan);
 bool hf_mirror_plan_copies(const struct hf_mirror_plan *plan, const char *from,
                            const struct hf_metadata_handle *handle, bool is_shared);
 
+/* Writes the key by which a series knows a source file. `source` is a result of hf_location_spell. */
+bool hf_mirror_source_key(const char *source, char key[HF_GC_FILES_PATH_MAX]);
+/* That key in the name of a series' file. NULL: the file is no copy from the source's first byte. */
+const char *hf_mirror_whole_copy_key(const char *name);
+
 #endif

@@ -187,7 +187,7 @@ struct search {
     const char *job;
     char directory[HF_GC_FILES_PATH_MAX];
     /* Newest first. "origin" is "recorded", "directory", "declared", "prefix" (a savepoint that
-     * only its name links to the job) or "start". */
+     * only its name links to the job), "copy" or "start". */
     json_t *candidates;
     /* The newest recorded candidate, or NULL. */
     const json_t *anchor;
@@ -205,12 +205,16 @@ static json_int_t id_of(const json_t *candidate)
     return hf_json_int(candidate, "id");
 }
 
-/* By the storage's clock where possible. 0: unknown. */
-static json_int_t time_of(const json_t *candidate)
+json_int_t hf_candidate_time(const json_t *candidate)
 {
     json_int_t written_ms = hf_json_int(candidate, "written_ms");
 
     return written_ms != 0 ? written_ms : hf_json_int(candidate, "completed_ms");
+}
+
+static json_int_t time_of(const json_t *candidate)
+{
+    return hf_candidate_time(candidate);
 }
 
 static bool has_origin(const json_t *candidate, const char *origin)
@@ -235,17 +239,17 @@ static bool is_same_path(const char *a, const char *b)
            hf_uri_canonical(b, second, sizeof second) && strcmp(first, second) == 0;
 }
 
-static bool is_candidate(const struct search *s, const char *path)
+static json_t *candidate_at(const struct search *s, const char *path)
 {
-    const json_t *candidate;
+    json_t *candidate;
     size_t i;
 
     json_array_foreach(s->candidates, i, candidate)
     {
         if (is_same_path(hf_json_text(candidate, "path"), path))
-            return true;
+            return candidate;
     }
-    return false;
+    return NULL;
 }
 
 static bool is_foreign(const struct search *s, const json_t *found)
@@ -506,7 +510,7 @@ static void add_by_time(const struct search *s, json_t *candidate, const char *o
     const char *path = hf_json_text(candidate, "path");
     size_t at = 0;
 
-    if (is_candidate(s, path))
+    if (candidate_at(s, path) != NULL)
         return;
     if (time_of(candidate) == 0)
         take_time(s, candidate);
@@ -525,13 +529,72 @@ static void add_savepoints(struct search *s, const char *directory)
 
     snprintf(prefix, sizeof prefix, "savepoint-%.6s-", s->job);
     json_auto_t *all = list(s, directory, prefix);
-    if (hf_savepoint_prefix_is_unique(s->job))
-        json_array_foreach(all, i, found) add_by_time(s, found, "prefix");
-    else if (json_array_size(all) > 0)
+    const size_t unowned = json_array_size(s->out->unowned);
+    json_array_foreach(all, i, found)
+    {
+        if (hf_savepoint_prefix_is_unique(s->job))
+            add_by_time(s, found, "prefix");
+        else if (candidate_at(s, hf_json_text(found, "path")) == NULL &&
+                 !is_same_path(hf_text_or(s->history->start, ""), hf_json_text(found, "path")))
+            json_array_append(s->out->unowned, found);
+    }
+    if (json_array_size(s->out->unowned) > unowned)
         json_array_append_new(s->out->warnings,
                               json_sprintf("%s/%s* was not considered, because the savepoints of "
                                            "other jobs can have the same prefix",
                                            directory, prefix));
+}
+
+/* Close times do not order two checkpoints (gc/newest.h), and only a higher ID passes a recorded one. */
+static bool precedes(const struct search *s, const json_t *copy, const json_t *other)
+{
+    const json_int_t later_ms = time_of(copy) - time_of(other);
+
+    if (id_of(copy) == 0 || id_of(other) == 0)
+        return time_of(other) != 0 && later_ms > 0;
+    if (id_of(copy) > id_of(other))
+        return time_of(other) == 0 || later_ms >= -s->tolerance_ms;
+    return id_of(copy) < id_of(other) && s->anchor == NULL && later_ms > s->tolerance_ms &&
+           hf_job_id_is_fixed(s->job);
+}
+
+static void add_copy(const struct search *s, json_t *copy)
+{
+    json_t *same = candidate_at(s, hf_json_text(copy, "path"));
+    json_auto_t *own = json_copy(copy);
+    size_t at = 0;
+
+    if (same != NULL) {
+        if (json_object_get(copy, "trash") != NULL && json_object_get(same, "trash") == NULL) {
+            json_object_set(same, "trash", json_object_get(copy, "trash"));
+            json_object_set(same, "written_ms", json_object_get(copy, "written_ms"));
+        }
+        return;
+    }
+    const bool is_beyond_anchor = id_of(own) > id_of(s->anchor);
+    if (is_foreign(s, own) || (s->anchor != NULL && is_of_earlier_run(s, own)) ||
+        (is_beyond_anchor && is_of_other_run(s, own)))
+        return;
+    while (at < json_array_size(s->candidates) &&
+           !precedes(s, own, json_array_get(s->candidates, at)))
+        at++;
+    insert(s, at, own, "copy");
+}
+
+/* With a fixed job ID, the directory also has the checkpoints of the runs before this one. */
+static void add_start(const struct search *s, const char *start)
+{
+    json_auto_t *candidate = json_pack("{s:s, s:i, s:b}", "path", start, "completed_ms", 0,
+                                       "savepoint", strstr(start, "/chk-") == NULL);
+    size_t at = json_array_size(s->candidates);
+
+    if (at > 0 && s->anchor == NULL && s->history->start_doubt == NULL &&
+        hf_job_id_is_fixed(s->job))
+        take_time(s, candidate);
+    while (at > 0 && time_of(json_array_get(s->candidates, at - 1)) != 0 &&
+           time_of(json_array_get(s->candidates, at - 1)) < time_of(candidate))
+        at--;
+    insert(s, at, candidate, "start");
 }
 
 /* The HA metadata orders the recorded candidates. */
@@ -565,10 +628,17 @@ static void gather(struct search *s)
     json_array_foreach(s->history->savepoint_directories, i, each)
         add_savepoints(s, json_string_value(each));
     check_times(s);
-    if (start[0] != '\0' && !is_candidate(s, start)) {
-        json_auto_t *last = json_pack("{s:s, s:i, s:b}", "path", start, "completed_ms", 0,
-                                      "savepoint", strstr(start, "/chk-") == NULL);
-        insert(s, json_array_size(s->candidates), last, "start");
+    json_array_foreach(s->history->copies, i, each)
+    {
+        if (!is_same_path(start, hf_json_text(each, "path")))
+            add_copy(s, each);
+    }
+    if (start[0] != '\0' && candidate_at(s, start) == NULL)
+        add_start(s, start);
+    json_array_foreach(s->history->copies, i, each)
+    {
+        if (is_same_path(start, hf_json_text(each, "path")))
+            add_copy(s, each);
     }
 }
 
@@ -687,6 +757,11 @@ static enum hf_restorability verify(const struct search *s, json_t *candidate, s
     const char *path = hf_json_text(candidate, "path");
     struct hf_verification v;
 
+    if (json_object_get(candidate, "trash") != NULL) {
+        hf_error_set(why, HF_NOT_FOUND, "%.300s is in the trash of run %s", path,
+                     hf_json_text(candidate, "trash"));
+        return HF_NOT_RESTORABLE;
+    }
     /* With the ID, the verifier also notices the _metadata of another checkpoint. */
     if (path[0] != '\0' && id_of(candidate) != 0 && !is_savepoint(candidate))
         hf_verify_job(
@@ -774,6 +849,8 @@ static const char *explanation(const struct search *s, const json_t *chosen)
 {
     if (json_object_get(chosen, "rival") != NULL)
         return "it is one of two checkpoints that may be the newest";
+    if (has_origin(chosen, "copy"))
+        return "the mirror has the job's newest restorable copy";
     if (json_array_size(s->out->skipped) > 0)
         return "the newer checkpoints were skipped";
     if (has_origin(chosen, "start"))
@@ -1043,7 +1120,8 @@ void hf_select_checkpoint(struct hf_files_by_uri *places, const struct hf_job_hi
                        .candidates = candidates};
     size_t next = 0;
 
-    *out = (struct hf_selection){.skipped = json_array(), .warnings = json_array()};
+    *out = (struct hf_selection){
+        .skipped = json_array(), .unowned = json_array(), .warnings = json_array()};
     s.tolerance_ms = (json_int_t)hf_newest_tolerance_ms(s.job);
     if (s.verifier == NULL || candidates == NULL) {
         hf_error_set(&out->incomplete, HF_NO_MEMORY, "out of memory");
@@ -1069,6 +1147,7 @@ void hf_selection_release(struct hf_selection *selection)
     json_decref(selection->chosen);
     json_decref(selection->fallback);
     json_decref(selection->skipped);
+    json_decref(selection->unowned);
     json_decref(selection->warnings);
     *selection = (struct hf_selection){0};
 }

@@ -13,6 +13,7 @@
  *   warning       reported if the candidate is chosen
  *   doubt         why it may be another job's; it is then skipped as not checked
  *   rival         the path of a checkpoint with a lower ID that may be newer
+ *   trash         the GC run that has its `_metadata`; it is then skipped as not restorable
  *
  * The result adds "requires_claim" to a checkpoint that Flink refuses in NO_CLAIM mode. */
 #ifndef HF_MAINTENANCE_VERIFY_SELECTION_H
@@ -42,7 +43,10 @@ struct hf_job_history {
     bool spans_runs;
     /* Further candidates of the job in any order, such as those in an operator's status. */
     json_t *declared;
-    /* The path that the job was started from, which is the last resort. */
+    /* The job's restore points in mirrors, and its checkpoints and savepoints in the trash. Each follows
+     * the job's own candidate with the same ID. */
+    json_t *copies;
+    /* The path that the job was started from. It precedes only candidates that were written before it. */
     const char *start;
     /* Why the job may not have been started from `start`. It is then only the fallback. */
     const char *start_doubt;
@@ -83,6 +87,8 @@ struct hf_selection {
     json_t *fallback;
     /* The newer candidates, newest first, each with "verdict" and "reason". */
     json_t *skipped;
+    /* The savepoints that were not considered, because their prefix does not identify the job. */
+    json_t *unowned;
     /* Texts that the user must see before restoring. */
     json_t *warnings;
     /* Why a newer restorable candidate may exist. HF_OK: none does. */
@@ -96,6 +102,8 @@ struct hf_selection {
 void hf_select_checkpoint(struct hf_files_by_uri *places, const struct hf_job_history *history,
                           struct hf_selection *out);
 void hf_selection_release(struct hf_selection *selection);
+/* When a candidate was written, by the storage's clock where possible. 0: unknown. */
+json_int_t hf_candidate_time(const json_t *candidate);
 /* Whether the selection for a job's directory alone names this checkpoint, also as an alternative. */
 bool hf_selection_names(struct hf_files_by_uri *places, const char *job, const char *directory,
                         uint64_t id);

@@ -33,6 +33,9 @@ enum {
 #define HF_VERIFY_REFUSED \
     "the daemon refuses the job's checkpoints, because no `folder` rule allows "
 
+/* How the problem of a file that does not exist begins. */
+#define HF_VERIFY_MISSING "is missing"
+
 enum hf_restorability { HF_RESTORABLE, HF_NOT_RESTORABLE, HF_NOT_CHECKED };
 /* "restorable", "not restorable", "not checked": the words of tables and JSON. */
 const char *hf_restorability_name(enum hf_restorability verdict);

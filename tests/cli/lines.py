@@ -157,6 +157,10 @@ BASELINES = {
                            only("ended", "{dir}/checkpoints/{forgotten_job}/chk-7 --ended")],
     "checkpoints restore-advice": ["orders {job}", "legacy --kubernetes", f"zoo {ZOOKEEPER}", JOB, "--folder {dir}/checkpoints/{job}",
                                    only("all older-than", "--folder {dir}/mirror"), only("all-namespaces", "")],
+    "recover": ["idle {damaged_job} -n archive", only("all-namespaces namespace", "payments_job", code=4),
+                only("kubernetes kubeconfig context from in file", "default/legacy --kubernetes"), only("zookeeper zookeeper-root", f"zoo {ZOOKEEPER}"),
+                only("holdfast", "stopped --kubernetes", code=4), only("config flink-conf to-config", "{s3}/mirrored"), only("older-than", "{dir}/mirror"),
+                only("folder storage", "{forgotten_job}", code=4), only("output quiet", "stopped")],
     "usage": [*(Baseline(line, during=firing) for line in ("{dir}/checkpoints", "{s3}/checkpoints", "{dir}/checkpoints --holdfast")),
               "{dir}/checkpoints --kubernetes", f"{{dir}}/checkpoints {ZOOKEEPER}",
               Baseline("{dir}/checkpoints --holdfast", 8, during=unreadable_payments, only="unrelated"),
@@ -269,8 +273,9 @@ OWN_VALUES = {
     ("gc purge", "zookeeper-root"): ["/missing"],
     **{(name, "also"): ["{dir}/ended/savepoint-543210-0123456789ab"] for name in ("gc run", "prune")},
     ("repair", "undo"): ["{repair}"],
-    ("checkpoints restore-advice", "older-than"): ["10000d"],
-    **{(name, "to-config"): ["{etc}/wrong-credentials.yaml", "{etc}/no-credentials.yaml"] for name in ("checkpoints copy", "checkpoints mirror")},
+    **{(name, "older-than"): ["10000d"] for name in ("checkpoints restore-advice", "recover")},
+    ("recover", "folder"): ["{dir}/checkpoints"],
+    **{(name, "to-config"): ["{etc}/wrong-credentials.yaml", "{etc}/no-credentials.yaml"] for name in ("checkpoints copy", "checkpoints mirror", "recover")},
 }
 
 # Pairs whose effect cannot be shown here, with the reason. They are reported as skipped.

@@ -219,6 +219,17 @@ class Scene:
             self.checkpoint(directory, number)
             os.utime(directory / f"chk-{number}" / "_metadata", (1_600_000_000 + number * DAYS,) * 2)
             self.cli("checkpoints mirror {dir}/mirrored {dir}/mirror")
+        self.cli("checkpoints mirror {dir}/mirrored {s3}/mirrored")
+
+    def damaged_job(self):
+        """An ended job whose shared file is in the trash."""
+        directory, job = self.world.dir / "damaged", self.job("damaged_job")
+        leader = JobManager(self.world.daemon, "idle", "archive", checkpoint_dir=f"file:{directory}").wait_granted()
+        assert leader.call("PUT", f"/results/{job}", {"result": {}})[0] == leader.call("POST", f"/results/{job}/clean", {"keep": True})[0] == 200
+        self.leave(leader)
+        trash = directory / ".holdfast/trash/20200101T000000Z-0000" / job
+        trash.mkdir(parents=True)
+        (self.checkpoint(directory / job, 7).parent / "shared").rename(trash / "shared")
 
     def settings(self):
         world = self.world
@@ -243,4 +254,5 @@ def fill(world):
     scene.garbage()
     scene.archives()
     scene.mirror()
+    scene.damaged_job()
     world.keep()

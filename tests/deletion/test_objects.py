@@ -360,7 +360,8 @@ class Verdicts(Objects):
         self.verify("green", JOB_B, "8", expected=RESTORABLE)
         self.verify(self.latest, expected=NOT_RESTORABLE, says="FLINK-39964")
         advice = self.holdfast("checkpoints", "restore-advice", "green", JOB_B)
-        self.check(advice.code != 0 and "FLINK-39964" in advice.output, "the advice is a path that Flink cannot restore")
+        self.check("FLINK-39964" in advice.output, "the advice does not explain why it skips the checkpoint")
+        self.verify(self.prepare("checkpoints", "restore-advice", "green", JOB_B, "-o", "json").output.split(" -s ")[1].split()[0], expected=RESTORABLE)
         os.unlink(self.table)
         self.verify(expected=NOT_RESTORABLE, says=self.table)
 

@@ -219,7 +219,7 @@ def check_restores(site: Site, reported: dict[str, int]) -> str:
     restored = []
     for job, variant in site.jobs.items():
         words = shlex.split(advice[job]["command"])
-        path, mode = words[words.index("-s") + 1], next(word for word in words if word.endswith("CLAIM"))
+        path, mode = words[words.index("-s") + 1], next((word for word in words if word.endswith("CLAIM")), "NO_CLAIM")
         number = int(path.rsplit("-", 2)[1])
         require(number >= reported[job], f"{path} is older than checkpoint {reported[job]}, which the daemon had reported as copied")
         outcome = site.restorer.restore(path, {**VARIANTS[variant], "execution.state-recovery.claim-mode": mode})

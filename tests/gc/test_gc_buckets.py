@@ -296,6 +296,15 @@ class Tests:
         self.assertEqual(self.cli("checkpoints", "restore-advice", "--folder", self.uri(self.dir), "--config", self.settings, "-q").splitlines(),
                          [self.uri(intact)])
 
+    def test_recover_puts_a_checkpoint_back_from_the_trash(self):
+        newest = self.checkpoint(8, shared=[self.file("shared")], private=[self.file("chk-8")])
+        before, options = self.tree(), ("--config", self.settings, "--yes")
+        self.cli("checkpoints", "delete", self.uri(newest), "--ended", *options)
+        if not self.trash():
+            self.skipTest("this storage has no trash")
+        self.assertEqual(self.cli("recover", self.uri(self.dir), *options, "-q").splitlines(), [self.uri(newest)])
+        self.assertEqual(self.tree(), before)
+
     def test_a_command_that_requires_a_prefix_says_so(self):
         self.checkpoint(7)
         root = self.uri(self.dir).removesuffix("/" + self.key(self.dir))

@@ -56,7 +56,7 @@ class Mirrors(Base):
         self.cli("checkpoints", "verify", point)
         text = self.cli("checkpoints", "restore-advice", "--folder", self.to)
         for line in ("cluster   flink/orders", f"job       {JOB}, mirrored", f"original  {self.job}",
-                     f"flink run -d -s {point} --claimMode NO_CLAIM", "repeats the output"):
+                     f"flink run -d -s {point} '-D$internal.pipeline.job-id=", "repeats the output"):
             self.assertIn(line, text)
         self.assertNotIn("warning", text)
 

@@ -109,7 +109,7 @@ class Directory(Base):
         newest = self.checkpoint(JOB, 2, 5)
         plain, empty_changelog = metadata(2), b"\x0e" + bytes(16 + 8 + 16 + 2)
         (newest / "_metadata").write_bytes(plain[:plain.index(b"\x0b")] + empty_changelog + b"\x00" + struct.pack(">ii", 0, 0))
-        self.assertIn("--claimMode CLAIM ", self.expect([self.dir / JOB], newest, warning="changelog")["command"])
+        self.assertIn("--restoreMode CLAIM ", self.expect([self.dir / JOB], newest, warning="changelog")["command"])
 
     def test_every_job_at_any_depth_gets_its_own_advice(self):
         nested = self.write(self.dir / "apps" / "orders" / JOB / "chk-3", 3, 30)
@@ -468,7 +468,7 @@ class OnHoldfast(Base):
         self.assertIn("still exists was not checked", str(self.expect(["orders"], own)["notes"]))
 
 
-class OnKubernetes(Base):
+class KubernetesObjects(Base):
     def setUp(self):
         super().setUp()
         self.storage = Storage(self.root / "ha")
@@ -487,6 +487,8 @@ class OnKubernetes(Base):
         return {"apiVersion": "flink.apache.org/v1beta1", "kind": kind, "metadata": {"name": name, "namespace": "flink", "uid": name},
                 "spec": {"flinkConfiguration": options, "job": {"upgradeMode": "last-state"}, **spec}, "status": {"jobStatus": status}}
 
+
+class OnKubernetes(KubernetesObjects):
     def test_a_damaged_handle_does_not_hide_its_checkpoint(self):
         older, newest = self.checkpoint(JOB, 7, 9), self.checkpoint(JOB, 8, 3)
         self.save(*self.maps("orders", JOB, older, newest))

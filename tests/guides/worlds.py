@@ -12,6 +12,7 @@ import contextlib
 import json
 import os
 import re
+import shutil
 import subprocess
 import time
 import uuid
@@ -223,6 +224,7 @@ class Served(World):
     """A holdfastd that keeps a job. In place of systemd stands a script that starts and ends it."""
 
     JOB = "8" * 32
+    SETTINGS = ""
     keeps_sessions = False
     SYSTEMCTL = """#!/bin/sh
 set -e
@@ -234,7 +236,7 @@ esac
 
     def start(self):
         port, script = free_port(), self.work / "bin" / "systemctl"
-        (self.work / "holdfastd.yaml").write_text(f"listen: 127.0.0.1:{port}\nstore: file://{self.work}/store\n", "utf-8")
+        (self.work / "holdfastd.yaml").write_text(f"listen: 127.0.0.1:{port}\nstore: file://{self.work}/store\n{self.SETTINGS}", "utf-8")
         (self.work / "store").mkdir()
         script.parent.mkdir()
         script.write_text(self.SYSTEMCTL.format(work=self.work), "utf-8")
@@ -283,7 +285,8 @@ class WithMirror(Served):
 
     def check_result(self):
         call, points = self.calls.read_text("utf-8"), list(self.work.glob("mirror/default/*/point-*/_metadata"))
-        require(len(points) == 1 and f"{points[0].parent} job.jar" in call and self.JOB in call, f"flink was called with {call}; the mirror has {points}")
+        require(len(points) == 1 and f"{points[0].parent} job.jar" in call and self.JOB in call
+                and re.search(r" -D\$internal\.pipeline\.job-id=[0-9a-f]{32} ", call), f"flink was called with {call}; the mirror has {points}")
 
 
 class WithoutCluster(Served):
@@ -297,7 +300,7 @@ class WithoutCluster(Served):
         self.directory.submit(self.manager, "7" * 32, {41: -30, 42: -20})
         del self.values["BACKUP_DIR"], self.values["CONFIG_FILE"], self.values["STORE_DIR"]
         self.calls = recording_flink(self.work)
-        self.values.update(CLUSTER=self.cluster, JOB=self.JOB, CHECKPOINT_DIR=self.work / "checkpoints", FLINK_HOME=self.work / "flink",
+        self.values.update(CLUSTER=self.cluster, JOB=self.JOB, JOB_DIR=self.work / "checkpoints" / self.JOB, FLINK_HOME=self.work / "flink",
                            JOB_JAR="job.jar", JOB_CLASS="Job")
         (self.work / "checkpoints" / self.JOB / "shared" / "state-3").unlink()
 
@@ -305,6 +308,65 @@ class WithoutCluster(Served):
         calls = self.calls.read_text("utf-8").splitlines()
         expected = [f"run -d -s {self.work}/checkpoints/{self.JOB}/chk-2 -c Job job.jar"] * 2
         require([line.replace("file:", "") for line in calls] == expected, f"flink was called with {calls}, not with {expected}")
+
+
+class AfterDisaster(Served):
+    """The cluster is stopped, and its job runs on a second cluster, whose `flink stop` writes a savepoint."""
+
+    SECOND_JOB = "6" * 32
+    keeps_sessions = True
+
+    def start(self):
+        super().start()
+        self.manager.call("DELETE", f"/sessions/{self.manager.sid}")
+        self.second = Directory(self.work / "second")
+        self.second.submit(JobManager(self.daemon, "second", **self.second.registration()).wait_granted(), self.SECOND_JOB, {4: -30})
+        self.second.write("stopped/state", b"newest", time.time())
+        self.second.write("stopped/_metadata", metadata(5, relative=[("state", 6)]), time.time())
+        self.calls, stop = recording_flink(self.work), self.second.path / "bin" / "flink"
+        stop.parent.mkdir()
+        stop.write_text(f'#!/bin/sh\nmkdir -p "$3" && mv {self.second.path}/stopped "$3/savepoint-{self.SECOND_JOB[:6]}-0123456789ab"\n', "utf-8")
+        stop.chmod(0o755)
+        self.values = {"CLUSTER": self.cluster, "OLD_JOB": self.JOB, "SECOND_CLUSTER": "second", "JOB": self.SECOND_JOB, "SAVEPOINT_DIR": self.second.path / "savepoints",
+                       "TARGET": self.work / "failback", "SECOND_FLINK": self.second.path, "FLINK_HOME": self.work / "flink", "JOB_JAR": "job.jar"}
+
+    def check_result(self):
+        shutil.rmtree(self.second.path)
+        self.command(BUILD / "cli" / "holdfast", "checkpoints", "verify", self.values["TARGET"])
+        call, graphs = self.calls.read_text("utf-8"), self.neighbours.get(self.manager.base)["graphs"]
+        require(call == f"run -d -s {self.values['TARGET']} job.jar\n" and (self.values["TARGET"] / "state").read_bytes() == b"newest", f"flink was called with {call}")
+        require(graphs == 0, "the original cluster would recover its old job")
+
+
+class Retiring(Served):
+    """The cluster is stopped, and it and a neighbour are mirrored. The trash keeps its entries for a second in place of 7 days."""
+
+    SETTINGS = "trash.keep: 1s\n"
+    keeps_sessions = True
+
+    def start(self):
+        super().start()
+        self.manager.call("DELETE", f"/sessions/{self.manager.sid}")
+        self.own, self.mirror = self.work / "checkpoints" / self.JOB, self.work / "mirror"
+        self.jar = self.work / "ha" / self.cluster / "blob" / f"job_{self.JOB}" / f"blob_p-{'0' * 40}-{'0' * 32}"
+        self.directory.write(self.jar.relative_to(self.work), b"a job's JAR", time.time())
+        for number in 1, 2, 3:
+            shared = (self.own / "shared" / f"state-{number}").rename(self.own / "shared" / str(uuid.uuid4()))
+            self.directory.write(f"checkpoints/{self.JOB}/chk-{number}/_metadata", metadata(number, shared=[(f"file:{shared}", shared.stat().st_size)]), shared.stat().st_mtime)
+        for path in self.jar, *self.own.rglob("*"):
+            os.utime(path, (path.stat().st_mtime - 8 * 86400,) * 2)
+        neighbour, job = self.neighbours.managers[0]
+        for directory, cluster in (self.own, self.cluster), (self.work / "checkpoints" / job, neighbour.base.rpartition("/")[2]):
+            self.command(BUILD / "cli" / "holdfast", "checkpoints", "mirror", directory, self.mirror, "--cluster-id", f"{self.namespace}/{cluster}")
+        self.values = {"CLUSTER": f"{self.namespace}/{self.cluster}", "CHECKPOINT_DIR": self.work / "checkpoints", "HA_DIR": self.work / "ha", "MIRROR": self.mirror}
+
+    def after_block(self):
+        wait_until(lambda: not self.neighbours.get("/v1/trash")["trash"], PATIENCE_S, "the trash to expire", poll=0.2)
+
+    def check_result(self):
+        left = [path for path in (self.jar, *self.own.rglob("*")) if path.is_file()]
+        series = [path.name for path in self.mirror.glob("*/mirror-*")]
+        require(not left and len(series) == 1 and self.JOB not in series[0], f"{left} remain, and the mirror has {series}")
 
 
 class WithOrphans(World):
@@ -671,6 +733,6 @@ WORLDS = {"flink-standalone": Host, "replicas": ThreeHosts, "s3": OnS3, "oss": O
           "flink-kubernetes-operator": WithOperatorsCrds, "azure": OnAzure,
           "flink-native-kubernetes": OnKubernetes, "back-up-and-restore": Served,
           "find-orphans": WithOrphans, "reclaim-storage": WithEndedJobs, "move-from-zookeeper": OnZooKeeper,
-          "restore-a-job": WithoutCluster, "disaster-recovery": WithMirror}
+          "restore-a-job": WithoutCluster, "disaster-recovery": WithMirror, "failback": AfterDisaster, "retire-a-cluster": Retiring}
 #: Page -> the guide with which it is followed.
 PAGES = {page: name for name, world in WORLDS.items() for page in (*world.pages_before, name)}

@@ -22,7 +22,7 @@ from tests.lib.paths import IN_MEMORY, ROOT
 from tests.lib.rig import main_guard
 from tests.lib.zookeeper import QUICK, ZooKeeper
 from tests.lifecycle import flink
-from tests.lifecycle.history import NAMED, History, generate
+from tests.lifecycle.history import NAMED, RECOVERIES, History, generate
 from tests.lifecycle.run import FLINK_PROBLEMS, Problem, Run
 from tests.lifecycle.services import CLI, FlinkZooKeeper, Plugin
 
@@ -117,7 +117,7 @@ def _compare(campaign: Campaign, histories: dict[str, History], args: argparse.N
                           for side, problem in problems.items() if problem)
         if details:
             print(f"Flink {campaign.version}, {name}: {outcome}\n  {history}{details}", flush=True)
-        accepted = ("passes", PASSED) if name in NAMED else ("passes", PASSED, BETTER, BOTH_FAIL)
+        accepted = ("passes", PASSED) if name in NAMED or name in RECOVERIES else ("passes", PASSED, BETTER, BOTH_FAIL)
         results.add(f"Flink {campaign.version}, {name}", outcome in accepted, f"{outcome}{details}")
     results.add(f"Flink {campaign.version}, few histories fail on both services", verdicts[BOTH_FAIL] <= max(1, BOTH_FAIL_SHARE_MAX * len(histories)),
                 f"{verdicts[BOTH_FAIL]} of {len(histories)}")
@@ -132,19 +132,21 @@ def main() -> int:
     parser.add_argument("--flink", metavar="VERSION", action="append", help="lines or full versions; default: 1.20,2.3")
     parser.add_argument("--seeds", metavar="N", type=int, default=0, help="the number of generated histories")
     parser.add_argument("--from", metavar="N", dest="first", type=int, default=1, help="the first seed; default 1")
-    parser.add_argument("--named", metavar="NAME", nargs="*", choices=list(NAMED), help="run these named cases; without a name, all")
+    parser.add_argument("--named", metavar="NAME", nargs="*", choices=[*NAMED, *RECOVERIES], help="run these named cases; without a name, all but the recoveries")
+    parser.add_argument("--recoveries", action="store_true", help="run the cases that end with `holdfast recover`")
     parser.add_argument("--only", choices=(PLUGIN, ZOOKEEPER), help="run one side, without a comparison")
     parser.add_argument("--results", metavar="FILE", type=Path, help="append a JSON line for each run, and skip the runs that FILE has")
     parser.add_argument("--repeat-failed", action="store_true", help="repeat the runs that have a problem in FILE")
     args = parser.parse_args()
-    if not args.seeds and args.named is None:
-        parser.error("give --seeds, --named or both")
+    if not args.seeds and args.named is None and not args.recoveries:
+        parser.error("give --seeds, --named or --recoveries")
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     results = Results("lifecycle")
     for version in maven.flink_versions(args.flink, ("1.20", "2.3")):
         if maven.is_older(version, "1.20"):
             raise Failure(f"the suite requires Flink 1.20 or later, not {version}")
-        histories = {name: NAMED[name] for name in ([] if args.named is None else args.named or NAMED)}
+        histories = {name: (NAMED | RECOVERIES)[name] for name in ([] if args.named is None else args.named or NAMED)}
+        histories |= RECOVERIES if args.recoveries else {}
         histories |= {f"seed-{seed}": generate(seed, flink.has_forst(version)) for seed in range(args.first, args.first + args.seeds)}
         work = Path(tempfile.mkdtemp(prefix="holdfast-lifecycle-", dir=IN_MEMORY))
         with contextlib.ExitStack() as servers:

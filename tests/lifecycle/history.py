@@ -24,7 +24,7 @@ FALLBACKS = ("failover-objects-removed", "failover-objects-truncated", "failover
 class History:
     """A predecessor leaves a snapshot, the job starts from it, goes through the steps and ends. A bystander runs all the time."""
 
-    steps: tuple[str, ...]  # checkpoint, savepoint, rescale, recreate, failover, FALLBACKS, failover-objects-newest-removed, CLEANUPS
+    steps: tuple[str, ...]  # checkpoint, savepoint, rescale, recreate, failover, failover-file-put-back, FALLBACKS, failover-objects-newest-removed, CLEANUPS
     snapshot: str = "none"
     claim: str = "NO_CLAIM"
     change: str = "none"
@@ -36,7 +36,8 @@ class History:
     adaptive: bool = False  # the adaptive scheduler, which the step "rescale" requires
     retained: int = 1  # execution.checkpointing.num-retained
     externalized: bool = False  # RETAIN_ON_CANCELLATION
-    end: str = "cancel"
+    end: str = "cancel"  # ENDS, or with `recovers` also "kill"
+    recovers: bool = False  # the successor starts from the path of `holdfast recover`, after a restart of the HA service
     after_end: tuple[str, ...] = ()  # failover, CLEANUPS
 
     @property
@@ -115,8 +116,17 @@ def generate(seed: int, has_forst: bool) -> History:
 
 _NATIVE_CLAIM = History(("checkpoint", "checkpoint", "failover", "checkpoint"), "native", "CLAIM", backend="rocksdb", backend_before="rocksdb")
 _CHANGELOG_CLAIM = History((), "canonical", "CLAIM", backend="heap-changelog")
+_RECOVERED = History(("checkpoint", "checkpoint"), "retained", backend="rocksdb", backend_before="rocksdb", externalized=True, recovers=True)
+#: Each end of a job, followed by `holdfast recover NAME -q`. The predecessor has the same name, and has left older state.
+RECOVERIES = {
+    **{f"recover-after-{end}": replace(_RECOVERED, end=end) for end in ("fail", "cancel", "stop", "kill")},
+    "recover-after-failure-without-retention": replace(_RECOVERED, end="fail", externalized=False),
+    "recover-after-failure-before-first-checkpoint": replace(_RECOVERED, steps=(), snapshot="canonical", end="fail"),
+    "recover-puts-a-file-back": replace(_RECOVERED, steps=("checkpoint", "checkpoint", "failover-file-put-back", "checkpoint"), end="stop"),
+}
 #: The smallest history of each fault that a release had.
 NAMED = {
+    "forgotten-failed-job": replace(RECOVERIES["recover-after-failure-before-first-checkpoint"], backend="heap", backend_before="heap"),
     "removed-operator": History(("failover", "checkpoint"), "canonical", change="stateless-removed"),
     "claimed-native-savepoint": _NATIVE_CLAIM,
     "retention-beside-claimed-savepoint": replace(_NATIVE_CLAIM, steps=("checkpoint", "checkpoint", "retention", "purge", "failover")),

@@ -10,7 +10,7 @@ import os
 import re
 import time
 import uuid
-from collections.abc import Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
@@ -22,6 +22,7 @@ from tests.lifecycle.history import CHANGES, CLEANUPS, History
 from tests.lifecycle.services import CLUSTER, Plugin, Service
 
 READ, WRITE, FAIL, FINISH = range(4)  # as in Commands.java
+NAME = "orders"  # of the job, its predecessor and its successor
 KEYS = 8  # each round overwrites keys 0 to 7, and writes 8 more that no later round touches
 VALUE_BYTES, LARGE_VALUE_BYTES = 1500, 40_000
 OLD_S = 40 * 86400
@@ -140,6 +141,7 @@ class Run:
         self._next_id: int | None = None  # of the job's next checkpoint, until a failover lets the counter skip
         self._has_damaged = False
         self._snapshot_files: set[str] = set()
+        self._start: tuple[str, State] | None = None  # the snapshot that the job was started from
         self.bystander = _new_job("bystander")
         self.job = _new_job("job", CHANGES[history.change][1], history.backend, history.parallelism)
 
@@ -156,6 +158,9 @@ class Run:
             successor = self._end_job()
             for number, step in enumerate(self.history.after_end, 1):
                 self._take(f"end+{number} {step}", step)
+            if successor and self.history.recovers:
+                self.steps.append("recover")
+                successor = self._recover(*successor)
             if successor:
                 self.steps.append("successor")
                 self._restore_successor(*successor)
@@ -176,6 +181,8 @@ class Run:
         self.steps.append(label)
         if step in CLEANUPS:
             self._clean(step)
+        elif step == "failover-file-put-back":
+            self._failover("", self._put_back)
         elif step.startswith("failover"):
             self._failover(step.partition("-objects-")[2])
         else:
@@ -198,8 +205,12 @@ class Run:
     def _submit(self, job: Job, externalized: bool = False, has_directory: bool = True, restore: tuple[str, str, State] | None = None) -> None:
         """restore: the path, the claim mode, and the state in the snapshot."""
         options = {**_JOB_OPTIONS, **_BACKENDS[job.backend], "parallelism.default": str(job.parallelism)}
+        if job is not self.bystander:
+            options["pipeline.name"] = NAME
         if has_directory:
-            options["execution.checkpointing.dir"] = (self.data / "checkpoints").as_uri()
+            # Without the daemon, `holdfast recover` needs a directory that has no other program's jobs.
+            is_apart = self.history.recovers and job is self.bystander
+            options["execution.checkpointing.dir"] = ((self.service.work / "apart" if is_apart else self.data) / "checkpoints").as_uri()
         if externalized:
             options["execution.checkpointing.externalized-checkpoint-retention"] = "RETAIN_ON_CANCELLATION"
         if self.history.snapshot in ("native", "state-processor") and job is self.job:
@@ -309,7 +320,7 @@ class Run:
         if history.restores:
             self.steps.append("predecessor")
             path, state = self._bootstrap() if history.snapshot == "state-processor" else self._run_predecessor()
-            restore = (path, history.claim, state)
+            restore, self._start = (path, history.claim, state), (path, copy.deepcopy(state))
             self._backdate()
             if history.same_job_id:
                 self._failover("")
@@ -376,10 +387,11 @@ class Run:
         self._submit(self.job)
         self._next_id = 1
 
-    def _failover(self, damage: str) -> None:
+    def _failover(self, damage: str, while_stopped: Callable[[], None] = lambda: None) -> None:
         for job in self._jobs:
             self._write(job)  # the recovery must not have this round
         self._call("stop")
+        while_stopped()
         self._check_files("files")
         job = self.job
         runs = job in self._jobs
@@ -438,6 +450,35 @@ class Run:
         if verdict != "restorable":
             raise Problem("verify", f"the job was restored, but the verdict was {verdict}: {' '.join((done.stdout + done.stderr).split())[:500]}")
 
+    def _succeed(self, *arguments: object) -> str:
+        done = self.service.cli(*arguments)
+        if done.returncode:
+            raise Problem("recover", f"{arguments[0]} exited with code {done.returncode}: {' '.join((done.stdout + done.stderr).split())[:500]}")
+        return done.stdout
+
+    def _put_back(self) -> None:
+        """A shared file of a mirrored job is deleted. The next JobManager recovers the job without a resubmission."""
+        mirror = self.service.work / "mirror"
+        self._succeed("checkpoints", "mirror", self.data / "checkpoints" / self.job.id, mirror)
+        os.unlink(min(path for path in self.job.files if f"/{self.job.id}/shared/" in path))
+        self._succeed("recover", CLUSTER, NAME, "--folder", mirror, "--yes", *self.service.cluster_source)
+        self.counts["files put back"] += 1
+
+    def _recover(self, expected: str, state: State) -> tuple[str, State]:
+        self._call("stop")
+        self.service.restart()
+        path = self._succeed("recover", *self.service.recover_arguments(NAME, self.data), "-q").removesuffix("\n")
+        if _local(path) != _local(expected):
+            raise Problem("recover", f"the path is {path!r} instead of {expected}")
+        self.counts["paths from recover"] += 1
+        self.service.delete_cluster()
+        self._jobs.clear()
+        self.ha = self.service.work / "ha-recovered"
+        self._start_cluster()
+        self.bystander = _new_job("second bystander")
+        self._submit(self.bystander)
+        return path, state
+
     def _clean(self, step: str) -> None:
         if not self.cleans:
             return
@@ -491,7 +532,10 @@ class Run:
     def _end_job(self) -> tuple[str, State] | None:
         """Returns the snapshot that the job leaves for a successor, and its state."""
         history, job = self.history, self.job
-        successor = None
+        successor = self._start if history.recovers else None
+        if history.end == "kill":
+            self._write(job)  # the successor must not have this round
+            return job.retained[-1]["pointer"], job.durable
         if history.end == "stop":
             self._write(job)
             successor = (self._call("stop-with-savepoint", job, **self._savepoint_fields(job)), job.state)
@@ -507,7 +551,7 @@ class Run:
             if history.adaptive:
                 self._call("checkpoint-until-end", job)
             self._await_end(job, "FINISHED")
-        self._check_record(successor[0] if successor else None)
+        self._check_record(successor[0] if successor and history.end == "stop" else None)
         # The plugin cannot tell this failure from a failed recovery, which must not delete state.
         is_kept = history.end == "fail" and job.is_from_metadata and history.has_directory
         self.counts["failures that keep their checkpoints after a recovery from _metadata"] += is_kept

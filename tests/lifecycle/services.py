@@ -35,6 +35,13 @@ class Service:
         """Deletes the HA metadata of the stopped cluster."""
         raise NotImplementedError
 
+    def restart(self) -> None:
+        """Restarts the service if it is the daemon."""
+
+    def recover_arguments(self, name: str, storage: Path) -> list[object]:
+        """What identifies an ended job to `holdfast recover`."""
+        raise NotImplementedError
+
     def close(self) -> None:
         raise NotImplementedError
 
@@ -57,6 +64,14 @@ class Plugin(Service):
     def newest_run(self, job: str) -> Any:
         return self._daemon.call("GET", f"/v1/runs?job={job}")[1]["runs"][0]
 
+    def restart(self) -> None:
+        self._daemon.stop()
+        self._daemon.restart()
+        self._daemon.wait_ready()
+
+    def recover_arguments(self, name: str, storage: Path) -> list[object]:
+        return [name, *self.cluster_source]
+
     def close(self) -> None:
         self._daemon.stop()
 
@@ -76,6 +91,10 @@ class FlinkZooKeeper(Service):
         with Client(self._port) as client:
             for path in reversed(client.tree(self._root)):
                 client.delete(path)
+
+    def recover_arguments(self, name: str, storage: Path) -> list[object]:
+        """ZooKeeper forgets an ended job, so its directories stand for it."""
+        return [storage]
 
     def close(self) -> None:
         self.delete_cluster()

@@ -93,6 +93,22 @@ class Copies(Mirror):
         self.assertEqual((advice["id"], advice["cluster"], advice["verdict"]), (JOB_A, "default/blue", "restorable"))
         self.assertTrue(advice["restore"]["from"]["path"].endswith(entry["copy"]["path"].removeprefix("file://")), advice)
 
+    def test_the_command_in_the_alert_puts_a_missing_file_back(self):
+        def firing():
+            return [each for each in self.get("/v1/alerts")["alerts"] if "holdfast recover" in each["text"] and each["state"] == "firing"]
+
+        self.start({"verify.interval": "100ms"})
+        job = PluginJob(self, "blue", JOB_A, self.cp1)
+        shared = job.shared_file()
+        job.complete(1, [shared])
+        self.copied(1)
+        content = read(shared)
+        os.unlink(shared)
+        [alert] = self.wait_for(firing, "the alert")
+        self.assertIn("1 file", self.prepare(*alert["text"].split("`")[1].split()[1:], "--yes").output)
+        self.assertEqual(read(shared), content)
+        self.wait_for(lambda: not firing(), "the end of the alert")
+
     def test_wrong_paths_in_metadata_are_corrected(self):
         for is_server_mode in (False, True):
             self.start(door=is_server_mode)

@@ -174,7 +174,9 @@ class Observed(unittest.TestCase):
         os.makedirs(place)
         with open(os.path.join(place, "_metadata"), "wb") as file:
             file.write(metadata(1))
-        said = self.cli(daemon, "checkpoints", "restore-advice", "orders", job.id)
+        # A stop with a savepoint that no poll has seen leaves the same files.
+        self.assertEqual(self.cli(daemon, "checkpoints", "restore-advice", "orders", job.id).returncode, 8)
+        said = self.cli(daemon, "checkpoints", "restore-advice", "orders", job.id, "--folder", daemon.folder)
         self.assertEqual(said.returncode, 0, said.stdout + said.stderr)
         self.assertIn(place, said.stdout)
         self.assertIn("skipped   checkpoint 3, not restorable", said.stdout)

@@ -434,7 +434,7 @@ class Typed(unittest.TestCase):
                 self.assertRegex(self.cli("checkpoints", "advised", job), rf"(?m)^7 .* file:{folder}/chk-7$")
             self.assertIn("no job in advised has an ID that begins with 'fade'", self.cli("checkpoints", "advised", "fade", code=4))
             told, = json.loads(self.cli("checkpoints", "restore-advice", "advised", JOB[:8], "-o", "json"))["jobs"]
-            self.assertRegex(told["command"], rf"^flink run -d -s file:{folder}/chk-7 --claimMode NO_CLAIM ")
+            self.assertRegex(told["command"], rf"^flink run -d -s file:{folder}/chk-7 JAR ")  # Flink's version is unknown
         self.assertIn("not registered", self.cli("checkpoints", "restore-advice", "nosuch", code=4))
 
     def test_status_has_a_line_for_each_replica(self):

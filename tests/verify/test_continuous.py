@@ -83,7 +83,7 @@ class Alert(Checks):
         os.unlink(shared)
         [alert] = self.wait_for(self.alerts, "the alert")
         self.assertEqual((alert["severity"], alert["cluster"], alert["job"]), ("critical", "blue", JOB_A))
-        for part in (f"{shared} is missing", f"holdfast checkpoints restore-advice default/blue {JOB_A}", TAKE_SAVEPOINT, "--folder"):
+        for part in (f"{shared} is missing", f"holdfast recover default/blue {JOB_A}", TAKE_SAVEPOINT, "--folder"):
             self.assertIn(part, alert["text"])
         self.assertNotRegex(alert["text"], "full checkpoint|resubmit")
         self.assertEqual(self.metric("holdfast_job_not_restorable"), 1)
@@ -272,7 +272,7 @@ class StockFlink(Checks):
         self.assertEqual((found["checkpoint"]["id"], found["last_restorable"]["id"]), (3, 1))
         [alert] = self.alerts()
         self.assertEqual(alert["cluster"], "team/orders")
-        advised = self.holdfast(*alert["text"].split("`")[1].replace("HOSTS", self.zookeeper.quorum).split()[1:], "-q")
+        advised = self.holdfast(*alert["text"].split("`")[1].split()[1:], "-q")
         self.assertIn(found["last_restorable"]["path"], advised.output)
         self.zookeeper.put("team/orders", JOB_A, GRAPH, None)  # as the operator does to suspend a job
         self.more_checks(5)

@@ -1,0 +1,106 @@
+#include "maintenance/executor/put_back.h"
+
+#include "backends/common/json_buf.h"
+#include "maintenance/executor/batch.h"
+
+#include <string.h>
+
+struct moving {
+    const json_t *entries;
+    struct hf_gc_store store;
+};
+
+static enum hf_status on_result(void *arg, const struct hf_gc_batched *item, enum hf_status status,
+                                struct hf_error *err)
+{
+    struct moving *m = arg;
+
+    if (status == HF_NOT_FOUND || status == HF_EXISTS)
+        return hf_error_set(err, HF_CONFLICT,
+                            "%.300s was purged or restored in the meantime; run the command again",
+                            item->to);
+    if (status != HF_OK)
+        return status;
+    return hf_gc_store_audit(
+        &m->store,
+        json_pack("{s:s, s:s, s:s}", "action", "undo", "plan",
+                  hf_json_text(json_array_get(m->entries, item->tag), "run"), "path", item->to),
+        err);
+}
+
+/* Remote storage has neither a lock nor an audit log. */
+static enum hf_status open_store(struct hf_files_by_uri *places, const char *directory,
+                                 struct hf_gc_store *store, struct hf_error *err)
+{
+    char uri[HF_GC_FILES_PATH_MAX];
+    char path[HF_GC_FILES_PATH_MAX];
+    struct hf_gc_files *files;
+
+    enum hf_status status = hf_gc_path(uri, err, "%s/.holdfast", directory);
+    if (status == HF_OK)
+        status = hf_files_by_uri_find(places, uri, &files, path, err);
+    if (status != HF_OK)
+        return status;
+    hf_gc_store_init(store, path);
+    hf_gc_store_attach(store, files, path);
+    if (!hf_gc_store_is_remote(store))
+        return hf_gc_store_open(store, err);
+    store->folder[0] = '\0';
+    return HF_OK;
+}
+
+static enum hf_status add(struct hf_files_by_uri *places, struct hf_gc_batch *batch,
+                          const json_t *entry, size_t index, struct hf_error *err)
+{
+    char from[HF_GC_FILES_PATH_MAX];
+    char to[HF_GC_FILES_PATH_MAX];
+    struct hf_gc_files *files;
+    const struct hf_gc_batched item = {.from = from,
+                                       .to = to,
+                                       .tag = index,
+                                       .size = (uint64_t)hf_json_int(entry, "size"),
+                                       .written_ms = (uint64_t)hf_json_int(entry, "written_ms")};
+
+    enum hf_status status =
+        hf_files_by_uri_find(places, hf_json_text(entry, "from"), &files, from, err);
+    if (status == HF_OK)
+        status = hf_files_by_uri_find(places, hf_json_text(entry, "path"), &files, to, err);
+    /* The files of a batch move in any order. */
+    if (status == HF_OK && item.written_ms != 0)
+        status = hf_gc_batch_flush(batch, err);
+    return status == HF_OK ? hf_gc_batch_add(batch, &item, err) : status;
+}
+
+/* Moves the entries from *at on that are in the same `.holdfast`. */
+static enum hf_status move_next(struct hf_files_by_uri *places, const json_t *entries, size_t *at,
+                                struct hf_error *err)
+{
+    const char *directory = hf_json_text(json_array_get(entries, *at), "directory");
+    struct moving m = {.entries = entries, .store.lock = -1};
+    struct hf_gc_batch *batch = NULL;
+
+    enum hf_status status = open_store(places, directory, &m.store, err);
+    if (status == HF_OK)
+        batch = hf_gc_batch_new(m.store.files, true, false, 0, on_result, &m);
+    if (status == HF_OK && batch == NULL)
+        status = hf_error_set(err, HF_NO_MEMORY, "out of memory");
+    for (; status == HF_OK &&
+           strcmp(hf_json_text(json_array_get(entries, *at), "directory"), directory) == 0;
+         ++*at)
+        status = add(places, batch, json_array_get(entries, *at), *at, err);
+    if (status == HF_OK)
+        status = hf_gc_batch_flush(batch, err);
+    hf_gc_batch_free(batch);
+    hf_gc_store_close(&m.store);
+    return status;
+}
+
+enum hf_status hf_executor_put_back(struct hf_files_by_uri *places, const json_t *entries,
+                                    struct hf_error *err)
+{
+    enum hf_status status = HF_OK;
+
+    for (size_t at = 0; status == HF_OK && at < json_array_size(entries);)
+        status = move_next(places, entries, &at, err);
+    return status;
+}

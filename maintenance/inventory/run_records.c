@@ -1,0 +1,165 @@
+#include "maintenance/inventory/run_records.h"
+
+#include "backends/common/json_buf.h"
+#include "base/text.h"
+#include "gc/newest.h"
+
+#include <stdio.h>
+#include <string.h>
+
+static void add_to(json_t **lists, const char *key, json_t *record)
+{
+    if (key[0] == '\0')
+        return;
+    if (*lists == NULL)
+        *lists = json_object();
+    if (json_object_get(*lists, key) == NULL)
+        json_object_set_new(*lists, key, json_array());
+    json_array_append(json_object_get(*lists, key), record);
+}
+
+void hf_run_records_add(struct hf_run_records *records, json_t *record)
+{
+    if (records->all == NULL)
+        records->all = json_array();
+    json_array_append(records->all, record);
+    add_to(&records->by_job, hf_json_text(record, "job_id"), record);
+    add_to(&records->by_previous, hf_json_text(record, "previous_job_id"), record);
+}
+
+static bool add_parameter(char path[HF_DAEMON_PATH_MAX], const char *start, const char *value)
+{
+    return hf_text_or(value, NULL) == NULL ||
+           (hf_percent_encode(path, HF_DAEMON_PATH_MAX, start, "&=") &&
+            hf_percent_encode(path, HF_DAEMON_PATH_MAX, value, HF_UNRESERVED));
+}
+
+enum hf_status hf_run_records_load(struct hf_run_records *records, const struct hf_daemon_api *api,
+                                   const char *namespace_, struct hf_error *err)
+{
+    char after[HF_DAEMON_PATH_MAX] = "";
+
+    hf_run_records_release(records);
+    for (;;) {
+        char path[HF_DAEMON_PATH_MAX] = "/v1/runs?limit=5000";
+        json_auto_t *page = NULL;
+        json_t *record;
+        size_t i;
+        if (!add_parameter(path, "&namespace=", namespace_) ||
+            !add_parameter(path, "&after=", after))
+            return hf_error_set(err, HF_INVALID, "the name of the namespace is too long");
+        enum hf_status status = api->get(api->arg, path, &page, err);
+        if (status != HF_OK)
+            return status == HF_NOT_FOUND && after[0] == '\0' ? HF_OK : status;
+        json_array_foreach(json_object_get(page, "runs"), i, record)
+            hf_run_records_add(records, record);
+        const char *next = hf_json_text(page, "next");
+        if (next[0] == '\0')
+            return HF_OK;
+        if (strcmp(next, after) == 0)
+            return hf_error_set(err, HF_UNAVAILABLE, "GET /v1/runs repeats a page");
+        snprintf(after, sizeof after, "%s", next);
+    }
+}
+
+void hf_run_records_release(struct hf_run_records *records)
+{
+    json_decref(records->all);
+    json_decref(records->by_job);
+    json_decref(records->by_previous);
+    *records = (struct hf_run_records){0};
+}
+
+const char *hf_run_record_cluster(const json_t *record, char out[HF_RUN_CLUSTER_SIZE])
+{
+    snprintf(out, HF_RUN_CLUSTER_SIZE, "%s/%s", hf_json_text(record, "namespace"),
+             hf_json_text(record, "cluster"));
+    return out;
+}
+
+static bool is_in_default(const char *qualified, const char *id)
+{
+    static const char prefix[] = "default/";
+
+    return strncmp(qualified, prefix, sizeof prefix - 1) == 0 &&
+           strcmp(qualified + sizeof prefix - 1, id) == 0;
+}
+
+bool hf_is_same_cluster(const char *a, const char *b)
+{
+    return strcmp(a, b) == 0 || is_in_default(a, b) || is_in_default(b, a);
+}
+
+const json_t *hf_run_record_of(const struct hf_run_records *records, const char *cluster,
+                               const char *job, const json_t *after)
+{
+    char own[HF_RUN_CLUSTER_SIZE];
+    char first[HF_RUN_CLUSTER_SIZE];
+    const json_t *found = NULL;
+    const json_t *record;
+    size_t i;
+
+    json_array_foreach(json_object_get(records->by_job, job), i, record)
+    {
+        hf_run_record_cluster(record, own);
+        if (i == 0)
+            memcpy(first, own, sizeof own);
+        if (cluster == NULL && strcmp(own, first) != 0)
+            return NULL;
+        if (cluster != NULL && !hf_is_same_cluster(own, cluster))
+            continue;
+        found = found == NULL && after == NULL ? record : found;
+        after = record == after ? NULL : after;
+    }
+    return found;
+}
+
+static json_int_t last_time(const json_t *record, const char *key)
+{
+    return hf_json_int(json_object_get(record, key), "time");
+}
+
+/* Many clusters have the job ID of all zeros. */
+static bool is_child(const json_t *child, const json_t *parent)
+{
+    const char *job = hf_json_text(parent, "job_id");
+
+    return strcmp(hf_json_text(child, "job_id"), job) != 0 &&
+           (job[strspn(job, "0")] != '\0' ||
+            json_equal(json_object_get(child, "cluster"), json_object_get(parent, "cluster")));
+}
+
+const json_t *hf_run_record_successor(const struct hf_run_records *records, const json_t *record)
+{
+    const bool is_running = strcmp(hf_json_text(record, "status"), "running") == 0;
+    const json_t *renamed = NULL;
+    const json_t *child;
+    size_t i;
+
+    json_array_foreach(json_object_get(records->by_previous, hf_json_text(record, "job_id")), i,
+                       child)
+    {
+        const json_int_t started_ms = hf_json_int(child, "started_at");
+        const bool has_state = json_is_object(json_object_get(child, "last_checkpoint")) ||
+                               json_is_object(json_object_get(child, "last_savepoint")) ||
+                               !hf_run_record_has_ended(child);
+        if (!has_state || !is_child(child, record) ||
+            started_ms < hf_json_int(record, "started_at"))
+            continue;
+        if (strcmp(hf_json_text(child, "name"), hf_json_text(record, "name")) == 0)
+            return child;
+        /* A job with another name that ran beside its parent is a trial or a fork. */
+        if (renamed == NULL && !is_running &&
+            started_ms + HF_NEWEST_SAME_TIME_MS >= last_time(record, "last_checkpoint"))
+            renamed = child;
+    }
+    return renamed;
+}
+
+bool hf_run_record_has_ended(const json_t *record)
+{
+    const char *status = hf_json_text(record, "status");
+
+    return strcmp(status, "finished") == 0 || strcmp(status, "canceled") == 0 ||
+           strcmp(status, "failed") == 0;
+}
