@@ -153,7 +153,8 @@ void hf_runs_restored(struct hf_run_edit *edit, struct hf_bytes path);
 /* An empty path is derived from that of another checkpoint of the run, if there is one. */
 void hf_runs_checkpoint(struct hf_run_edit *edit, struct hf_run_snapshot checkpoint);
 void hf_runs_savepoint(struct hf_run_edit *edit, struct hf_run_snapshot savepoint);
-/* Writes nothing if the run is unchanged, or if the transaction is nearly full. */
+/* Writes nothing if the run is unchanged, if the transaction is nearly full, or if the run is new
+ * and its namespace alone exceeds HF_RUNS_BYTES_MAX by a quarter. */
 void hf_runs_save(struct hf_run_edit *edit);
 /* Ends the job's open run, if it has one, with HF_RUN_UNKNOWN. */
 void hf_runs_abandon(struct hf_run_edit *edit, const char *job);

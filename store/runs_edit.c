@@ -304,6 +304,20 @@ static bool stored_get(const struct hf_run_edit *edit, const char *key, struct h
            out->started_ms == edit->run.started_ms;
 }
 
+/* A client that adds runs faster than the trim deletes them must not exhaust the memory. */
+static bool is_namespace_full(const struct hf_run_edit *edit)
+{
+    static const char *const parts[] = {HF_RUNS_OPEN, HF_RUNS_ENDED};
+    struct hf_bytes ns = hf_cluster_namespace(edit->cluster_path);
+    uint64_t bytes = 0;
+
+    for (size_t i = 0; i < HF_COUNT_OF(parts) && edit->ks.bytes > HF_RUNS_BYTES_MAX; i++) {
+        struct hf_key prefix = hf_key_of(parts[i], "%.*s/", (int)ns.size, (const char *)ns.data);
+        bytes += hf_keyspace_weight(edit->ks, HF_BYTES_OF_STRING(prefix.text)).bytes;
+    }
+    return bytes > HF_RUNS_BYTES_MAX + HF_RUNS_BYTES_MAX / 4;
+}
+
 void hf_runs_save(struct hf_run_edit *edit)
 {
     struct hf_job_run *run = &edit->run;
@@ -318,8 +332,11 @@ void hf_runs_save(struct hf_run_edit *edit)
         return;
     bool was_open = stored_get(edit, open.text, &entry, &stored);
     bool had_ended = !was_open && stored_get(edit, ended.text, &entry, &stored);
-    if (!was_open && !had_ended)
+    if (!was_open && !had_ended) {
+        if (is_namespace_full(edit))
+            return;
         stored = (struct hf_job_run){0};
+    }
     run->ended_ms = is_open ? 0 : had_ended ? stored.ended_ms : edit->wall_ms;
     hf_value_encode(&value, hf_run_fields, run);
     if ((was_open || had_ended) && hf_bytes_equal(entry.value, hf_buf_bytes(&value)))

@@ -148,8 +148,8 @@ bool hf_job_cluster_next(const struct hf_job_cluster *c, char id[HF_JOB_ID_SIZE]
 
     if (c->source == HF_SOURCE_RUN)
         return hf_runs_notice_next(c->ks, c->ref.path, HF_NOTICE_FAILED, wall_ms(c), id);
-    for (size_t i = 0;
-         c->source == HF_SOURCE_PLUGIN && i < HF_COUNT_OF(plugin_parts) - c->skips_results; i++) {
+    size_t parts = c->skips_results ? HF_COUNT_OF(plugin_parts) - 1 : HF_COUNT_OF(plugin_parts);
+    for (size_t i = 0; c->source == HF_SOURCE_PLUGIN && i < parts; i++) {
         snprintf(prefix, sizeof prefix, "%s%s", c->ref.path, plugin_parts[i]);
         id_find(c->ks, prefix, id, best);
     }

@@ -194,12 +194,13 @@ static void commit_record(struct hf_call *call, const struct hf_checkpoint_info 
                           const json_t *properties)
 {
     struct hf_run_facts facts;
-    json_auto_t *header = hf_run_facts_read(call, call->params[2], &facts);
+    json_t *header = hf_run_facts_read(call, call->params[2], &facts);
 
     hf_catalog_commit_events(hf_call_edit(call), facts.job, checkpoint, facts.wall_ms);
     hf_catalog_runs_committed(hf_call_edit(call), &facts, checkpoint,
                               !is_discarded_on(properties, "canceled"),
                               !is_discarded_on(properties, "failed"));
+    json_decref(header);
 }
 
 /* A completed checkpoint: one request and one transaction for the new entry, retention, finished
@@ -455,8 +456,9 @@ void hf_handler_counter_reserve(struct hf_call *call)
                                                        (uint64_t)count, &from, &to);
     if (status == HF_OK) {
         struct hf_run_facts facts;
-        json_auto_t *header = hf_run_facts_read(call, call->params[2], &facts);
+        json_t *header = hf_run_facts_read(call, call->params[2], &facts);
         hf_catalog_runs_reserved(hf_call_edit(call), &facts, from, (uint64_t)count);
+        json_decref(header);
     }
     hf_call_commit(call, status,
                    json_pack("{s:I, s:I}", "from", (json_int_t)from, "to", (json_int_t)to));
@@ -507,8 +509,9 @@ void hf_handler_result_put(struct hf_call *call)
     if (status == HF_OK && call->txn.op_count > 0 && strcmp(call->kind, "results") == 0) {
         char cause[HF_RUNS_TEXT_MAX + 1];
         struct hf_run_facts facts;
-        json_auto_t *header = hf_run_facts_read(call, call->params[2], &facts);
+        json_t *header = hf_run_facts_read(call, call->params[2], &facts);
         hf_catalog_runs_ended(hf_call_edit(call), &facts, hf_run_result_read(result, cause), cause);
+        json_decref(header);
     }
     hf_call_commit(call, status, json_object());
 }

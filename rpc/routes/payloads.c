@@ -197,8 +197,9 @@ static void upload_committed(struct hf_blob_req *req, enum hf_status status)
                                     t->revision, &t->payload);
     if (status == HF_OK && call->txn.op_count > 0 && strcmp(call->kind, "graphs") == 0) {
         struct hf_run_facts facts;
-        json_auto_t *header = hf_run_facts_read(call, call->params[2], &facts);
+        json_t *header = hf_run_facts_read(call, call->params[2], &facts);
         hf_catalog_runs_graph(hf_call_edit(call), &facts);
+        json_decref(header);
     }
     hf_call_commit(call, status, NULL);
 }

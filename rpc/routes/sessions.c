@@ -422,9 +422,10 @@ void hf_handler_leader_put(struct hf_call *call)
     const char *job = hf_component_job(call->params[2]);
     if (status == HF_OK && job != NULL && call->txn.op_count > 0) {
         struct hf_run_facts facts;
-        json_auto_t *header = hf_run_facts_read(call, job, &facts);
+        json_t *header = hf_run_facts_read(call, job, &facts);
         hf_catalog_publish_events(hf_call_edit(call), job, facts.wall_ms);
         hf_catalog_runs_started(hf_call_edit(call), &facts);
+        json_decref(header);
     }
     call->then = address_written;
     hf_call_commit(call, status, json_object());

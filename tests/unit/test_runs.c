@@ -137,6 +137,24 @@ HF_TEST(runs, many_clusters_displace_neither_another_namespace_nor_the_last_stat
     hf_keyspace_unref(ks);
 }
 
+HF_TEST(runs, a_namespace_that_outruns_the_trim_gets_no_new_records)
+{
+    static const uint8_t megabyte[HF_VALUE_SIZE_MAX];
+    char key[64];
+
+    run(SESSION, 1, "orders", true, HF_RUN_OPEN);
+    for (unsigned i = 0; i <= 40; i++) {
+        snprintf(key, sizeof key, "/runs/open/default/flood/%032x", i);
+        hf_txn_init(&txn);
+        hf_txn_put(&txn, key, (struct hf_bytes){megabyte, sizeof megabyte});
+        apply();
+    }
+    run(SESSION, 2, "clicks", true, HF_RUN_OPEN);
+    run("/clusters/team/a", 2, "clicks", true, HF_RUN_OPEN);
+    cr_assert(has(SESSION, 1) && !has(SESSION, 2) && has("/clusters/team/a", 2));
+    hf_keyspace_unref(ks);
+}
+
 HF_TEST(runs, notices_and_ended_runs_expire_and_runs_without_a_job_end)
 {
     const char *job = "00000000000000000000000000000001";
