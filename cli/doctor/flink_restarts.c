@@ -86,8 +86,8 @@ static void check_restart(const struct rules *r)
                        s.type, s.limit);
     else if (s.kind == LIMITED)
         hf_doctor_note(r->d, r->id,
-                       "%.40s: the job fails permanently %s, and keeps its checkpoints for a "
-                       "manual restore",
+                       "%.40s: the job fails permanently %s, and keeps its checkpoints for "
+                       "`holdfast recover`",
                        s.type, s.limit);
     else
         hf_doctor_ok(

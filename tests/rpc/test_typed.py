@@ -171,8 +171,8 @@ class Typed(unittest.TestCase):
     def test_help_starts_with_the_everyday_commands_and_options(self):
         short, everything = self.cli("--help"), self.cli("help", "--all")
         groups = {title: re.findall(r"(?m)^  (\w+(?: \w+)?)  ", rows) for title, rows in re.findall(r"(?m)^(\w.*):\n((?:  .*\n)+)", short)}
-        commands = {command["name"] for command in json.loads(self.cli("__commands"))["commands"]}
-        self.assertEqual([len(names) for names in groups.values()], [5, 4 + ("recover" in commands), 6, 5, 4], groups)
+        self.assertEqual([len(names) for names in groups.values()], [5, 5, 6, 5, 4], groups)
+        self.assertEqual(groups["Recover a job"][0], "recover")
         self.assertLess(short.count("\n"), 70)
         self.assertIn("--help --all", short)
         self.assertNotIn("gc undo", short)
