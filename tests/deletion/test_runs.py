@@ -8,6 +8,8 @@ from tests.deletion.scenario import JOB_A, JOB_B, PluginJob, Scenario
 from tests.lib import messages
 from tests.lib.failure import require
 
+MISSING = "the retained checkpoint 2 does not exist"
+
 
 class Runs(Scenario):
     def json(self, *arguments):
@@ -51,7 +53,7 @@ class Restarted(Runs):
         os.unlink(f"{job.complete(2, [shared])}/_metadata")
         self.clock.advance(wall=2 * DAY)
         self.checkpoint(self.directory, 1)
-        self.check("the retained checkpoint 2 does not exist" in self.holdfast("gc", "plan", "--folder", self.cp1, "--holdfast", "-o", "json").output,
+        self.check(MISSING in self.holdfast("gc", "plan", "--folder", self.cp1, "--holdfast", "-o", "json").output,
                    "the missing checkpoint is not reported")
 
     def test_a_recent_checkpoint_of_another_run_does_not_replace_a_missing_one(self):
@@ -62,7 +64,7 @@ class Restarted(Runs):
         self.checkpoint(self.directory, 10)
         result = self.attempt("gc", "run", "--folder", self.cp1, "--holdfast")
         self.assert_exist(shared)
-        self.check(result.code != 0 and "the retained checkpoint 2 does not exist" in result.output, "the missing checkpoint is not reported")
+        self.check(result.code != 0 and MISSING in result.output, "the missing checkpoint is not reported")
 
 
 class Linked(Runs):
