@@ -105,7 +105,7 @@ groups:
         labels: {severity: critical}
         annotations:
           summary: "Job {{ $labels.flink_job }} of {{ $labels.flink_namespace }}/{{ $labels.flink_cluster }} has failed and will not restart"
-          description: "`holdfast jobs {{ $labels.flink_namespace }}/{{ $labels.flink_cluster }}` shows the cause."
+          description: "`holdfast jobs {{ $labels.flink_namespace }}/{{ $labels.flink_cluster }}` shows the cause, and `holdfast recover {{ $labels.flink_namespace }}/{{ $labels.flink_cluster }} {{ $labels.flink_job }}` finds the latest state."
       - alert: HoldfastJobStartedEmpty
         expr: max by (job, flink_namespace, flink_cluster, flink_job) (max_over_time(holdfast_job_alert{rule="job-started-empty"}[2m])) > 0
         labels: {severity: warning}

@@ -8,7 +8,7 @@ import unittest
 import urllib.parse
 from pathlib import Path
 
-from tests.deletion.flink_format import job_graph
+from tests.deletion.flink_format import STATE_FILE_SIZE, job_graph, metadata
 from tests.lib.door import Door
 from tests.lib.failure import wait_until
 from tests.lib.flink_ha import Znodes
@@ -131,6 +131,20 @@ class Plugin(Case):
         session.leave()
         self.assertIn("billing", self.cli("clusters", "delete", "shop", "--dry-run"))
         self.assertIn(f'holdfast_job_alert{{rule="job-failed",flink_namespace="default",flink_cluster="app",flink_job="{D}"}} 1', self.get("/metrics").decode())
+
+    def test_the_command_in_the_alert_finds_the_checkpoint_of_an_ended_application(self):
+        directory = Path(self.daemon.folder, "own", A, "chk-1")
+        directory.mkdir(parents=True)
+        (directory / "state").write_bytes(b"s" * STATE_FILE_SIZE)
+        (directory / "_metadata").write_bytes(metadata(1, f"file:{directory}/state", []))
+        flink = self.flink()
+        flink.submit(A, "orders")
+        flink.checkpoint(A, properties=RETAINED, pointer=f"file:{directory}")
+        flink.end(A, "FAILED")
+        flink.do("DELETE", "")
+        flink.leave()
+        alert, = wait_until(lambda: [each for each in self.firing() if each["rule"] == "job-failed"], BOUND_S, "the alert")
+        self.assertTrue(self.cli(*alert["text"].split("`")[1].split()[1:], "-q").endswith(f"{directory}\n"))
 
     def test_a_failure_ends_with_a_successor_or_a_deletion(self):
         clusters = {name: self.flink(name) for name in ("name", "id", "restored", "deleted", "other")}
