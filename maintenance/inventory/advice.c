@@ -110,8 +110,16 @@ static bool take_last(const struct advising *a, const json_t *run, bool replaces
     return has_any;
 }
 
+static bool have_other_names(const json_t *one, const json_t *other)
+{
+    const char *first = hf_json_text(one, "name");
+    const char *second = hf_json_text(other, "name");
+
+    return first[0] != '\0' && second[0] != '\0' && strcmp(first, second) != 0;
+}
+
 /* Each deployment of an application can have the same job ID. */
-static void take_earlier_run(const struct advising *a)
+static void take_earlier_run(const struct advising *a, const char *start)
 {
     const struct hf_inventory_job *job = a->job;
     const size_t known = json_array_size(a->history.declared);
@@ -119,11 +127,18 @@ static void take_earlier_run(const struct advising *a)
 
     do
         run = hf_run_record_of(&a->inventory->runs, job->cluster, job->history.job, run);
-    while (run != NULL && !take_last(a, run, false));
-    for (size_t i = known; i < json_array_size(a->history.declared); i++)
-        json_object_set_new(json_array_get(a->history.declared, i), "warning",
-                            json_string("an earlier run with this job ID wrote it, and the last "
-                                        "run started without state"));
+    while (run != NULL && (have_other_names(run, job->run) || !take_last(a, run, false)));
+    for (size_t i = json_array_size(a->history.declared); i-- > known;) {
+        json_t *candidate = json_array_get(a->history.declared, i);
+        if (hf_is_same_directory(hf_json_text(candidate, "path"), start))
+            json_array_remove(a->history.declared, i);
+        else
+            json_object_set_new(
+                candidate, "warning",
+                json_sprintf("an earlier run with this job ID wrote it, and the last run started "
+                             "%s%s",
+                             start[0] != '\0' ? "from " : "without state", start));
+    }
 }
 
 static void take_run(struct advising *a)
@@ -135,9 +150,8 @@ static void take_run(struct advising *a)
     const bool replaces_ha = !job->is_unfinished && json_array_size(h->recorded) == 0;
 
     if (!take_last(a, job->run, replaces_ha) && replaces_ha && hf_run_record_has_ended(job->run)) {
-        if (start[0] == '\0')
-            take_earlier_run(a);
-        else /* it has completed no checkpoint, in any directory */
+        take_earlier_run(a, start);
+        if (start[0] != '\0') /* it has completed no checkpoint, in any directory */
             h->assumption = NULL;
     }
     if (strchr(start, '/') != NULL &&
@@ -312,6 +326,27 @@ static void check_final_savepoint(const struct advising *a)
     doubt(a, &why);
 }
 
+/* Applications that replace each other in a cluster have the same job ID and directory. */
+static void check_writer(const struct advising *a)
+{
+    const struct hf_inventory_job *job = a->job;
+    const char *path = hf_json_text(a->out->selection.chosen, "path");
+    const json_t *run = job->run;
+    struct hf_error why = {0};
+
+    if (path[0] == '\0' || hf_is_same_directory(path, hf_json_text(run, "restored_from")) ||
+        json_is_object(json_object_get(run, "last_checkpoint")))
+        return;
+    while (run != NULL && !hf_is_same_directory(
+                              path, hf_json_text(json_object_get(run, "last_checkpoint"), "path")))
+        run = hf_run_record_of(&a->inventory->runs, job->cluster, job->history.job, run);
+    if (!have_other_names(run, job->run))
+        return;
+    hf_error_set(&why, HF_UNAVAILABLE, "%.300s is of the job '%.100s', which had the same ID", path,
+                 hf_json_text(run, "name"));
+    doubt(a, &why);
+}
+
 /* Neither the trash nor a mirror has anything newer than the checkpoint that the HA service saw last. */
 static bool has_last(const struct advising *a)
 {
@@ -409,6 +444,7 @@ static void select_own(struct advising *a, const char *folder)
         doubt(a, &a->inventory->index.unsearched_root);
     if (folder[0] == '\0')
         check_final_savepoint(a);
+    check_writer(a);
 }
 
 /* Without a cluster, a fixed job ID does not show whose record it is. */

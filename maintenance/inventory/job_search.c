@@ -245,7 +245,7 @@ static enum hf_match match_of_entry(const struct hf_job_search *s, const json_t 
     return match_of(s, &job);
 }
 
-/* After a cluster, an ID also selects a job that was continued under another name. */
+/* After a cluster, an ID also selects a job that was continued under another name, or cloned. */
 static void find_successors(struct hf_job_search *s)
 {
     const struct hf_run_records *records = &s->inventory->runs;
@@ -257,10 +257,15 @@ static void find_successors(struct hf_job_search *s)
         const json_t *record = json_array_get(records->all, i);
         last = match_of_entry(s, record, "job_id") == HF_MATCH_JOB ? record : NULL;
     }
+    for (size_t i = 0; last == NULL && i < json_array_size(records->all); i++) {
+        const json_t *record = json_array_get(records->all, i);
+        last = match_of_entry(s, record, "job_id") == HF_MATCH_CLUSTER ? record : NULL;
+    }
     while (last != NULL) {
         const json_t *next = hf_run_record_successor(records, last);
         if (next == NULL || (s->cluster != NULL &&
-                             strcmp(hf_json_text(next, "name"), hf_json_text(last, "name")) != 0))
+                             (strcmp(hf_json_text(next, "name"), hf_json_text(last, "name")) != 0 ||
+                              hf_run_may_be_clone(next, last))))
             return;
         key_of(hf_run_record_cluster(next, cluster), hf_json_text(next, "job_id"), key);
         if (json_object_get(s->successors, key) != NULL)

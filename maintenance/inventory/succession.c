@@ -109,6 +109,31 @@ static bool are_linked(const struct hf_found_run *a, const struct hf_found_run *
                                 hf_json_text(b->job.run, "restored_from"));
 }
 
+bool hf_run_may_be_clone(const json_t *child, const json_t *parent)
+{
+    const json_t *checkpoint = json_object_get(parent, "last_checkpoint");
+    const json_t *savepoint = json_object_get(parent, "last_savepoint");
+    const char *status = hf_json_text(parent, "status");
+    const char *start = hf_json_text(child, "restored_from");
+    const char *cluster = hf_json_text(parent, "cluster");
+    const json_int_t child_ms = hf_json_int(child, "started_at");
+
+    if (!json_is_object(checkpoint) || child_ms == 0 || strcmp(status, "canceled") == 0 ||
+        strcmp(status, "finished") == 0 ||
+        hf_is_same_directory(start, hf_json_text(checkpoint, "path")))
+        return false;
+    if (hf_json_int(checkpoint, "time") > child_ms + HF_NEWEST_SAME_TIME_MS)
+        return true;
+    if (hf_is_yarn_cluster(cluster) ||
+        (strcmp(cluster, hf_json_text(child, "cluster")) == 0 &&
+         strcmp(hf_json_text(parent, "namespace"), hf_json_text(child, "namespace")) == 0))
+        return false;
+    if (hf_is_same_directory(start, hf_json_text(savepoint, "path")))
+        return hf_json_int(savepoint, "id") < hf_json_int(checkpoint, "id");
+    return strstr(start, "/savepoint-") != NULL ||
+           hf_is_within_directory(start, hf_json_text(parent, "checkpoint_dir"));
+}
+
 static bool have_same_parent(const struct hf_found_run *a, const struct hf_found_run *b)
 {
     char first[HF_GC_FILES_PATH_MAX];
@@ -206,6 +231,10 @@ static const char *objection(struct hf_files_by_uri *places, struct hf_found_run
         return "several of them are running";
     if (have_other_names(runs[0], run) && runs[0]->match == HF_MATCH_SUCCESSOR)
         return "a job with another name was restored from it";
+    for (size_t i = 0; i < index && has_state(run); i++) {
+        if (continues(runs[i], run) && hf_run_may_be_clone(runs[i]->job.run, run->job.run))
+            return "one may be a clone, because it was not restored from the other's last state";
+    }
     /* Runs from one savepoint can be a job and its trial. */
     for (size_t i = 0; i < index; i++) {
         if (continues(runs[i], run) ||
@@ -254,6 +283,14 @@ static const json_t *restorable_of(const struct hf_found_run *run)
     return s->verdict == HF_RESTORABLE ? s->chosen : s->fallback;
 }
 
+/* Whether the user has abandoned a run that started empty, by restoring the state before it. */
+static bool is_abandoned(struct hf_found_run *const *runs, size_t index)
+{
+    return has_started_empty(runs[index]) && !is_linked(runs, index) &&
+           hf_json_text(runs[0]->job.run, "restored_from")[0] != '\0' &&
+           restorable_of(runs[0]) != NULL;
+}
+
 /* The run with the newest restorable state, or the first one. */
 static size_t provider_of(struct hf_found_run *const *runs, size_t count)
 {
@@ -262,6 +299,8 @@ static size_t provider_of(struct hf_found_run *const *runs, size_t count)
     for (size_t i = 1; i < count; i++) {
         const json_t *own = restorable_of(runs[i]);
         const json_t *known = restorable_of(runs[best]);
+        if (is_abandoned(runs, i))
+            continue;
         if (own != NULL && (known == NULL || (hf_candidate_time(own) > hf_candidate_time(known) &&
                                               !hf_is_same_directory(hf_json_text(own, "path"),
                                                                     hf_json_text(known, "path")))))
@@ -376,9 +415,33 @@ static void take_doubt(struct combining *c, size_t index)
                      id_of(run), id_of(provider));
 }
 
+/* A wrong restore path is noticed only after the run has failed. */
+static void doubt_foreign_start(struct combining *c, size_t count)
+{
+    const struct hf_found_run *last = c->runs[0];
+    const char *writer = hf_json_text(last->job.run, "previous_job_id");
+    const struct hf_found_run *other = NULL;
+
+    if (c->provider != 0 || c->doubt.status != HF_OK || hf_found_run_newest(last) != NULL ||
+        writer[0] == '\0' || strcmp(writer, id_of(last)) == 0)
+        return;
+    for (size_t i = count; i-- > 1;) {
+        if (continues(last, c->runs[i]))
+            return;
+        other = is_own(c->runs[i], restorable_of(c->runs[i])) ? c->runs[i] : other;
+    }
+    if (other != NULL)
+        hf_error_set(&c->doubt, HF_UNAVAILABLE,
+                     "job %s has no checkpoint yet, and was started from the state of job %.32s, "
+                     "which is not one of these runs. Job %s left %.250s",
+                     id_of(last), writer, id_of(other), hf_json_text(restorable_of(other), "path"));
+}
+
 static void warn_about_others(const struct combining *c, size_t count)
 {
     const struct hf_found_run *provider = c->runs[c->provider];
+    const char *unused = hf_json_text(json_object_get(provider->job.run, "unused_state"), "path");
+    bool has_named_state = false;
     bool has_warned_of_empty = false;
     bool has_warned_of_state = !has_started_empty(provider);
 
@@ -393,7 +456,8 @@ static void warn_about_others(const struct combining *c, size_t count)
                                                id_of(run)));
         }
         if (!has_warned_of_state && i > c->provider && restorable_of(run) != NULL) {
-            has_warned_of_state = true;
+            has_warned_of_state = !has_started_empty(run);
+            has_named_state = true;
             json_array_append_new(
                 c->warnings,
                 json_sprintf("job %s started without state, although job %s had left %s. For that "
@@ -402,6 +466,13 @@ static void warn_about_others(const struct combining *c, size_t count)
                              id_of(run)));
         }
     }
+    /* Runs with one job ID in one cluster are a single entry. */
+    if (!has_named_state && unused[0] != '\0' &&
+        !hf_is_same_directory(unused, hf_json_text(restorable_of(provider), "path")))
+        json_array_append_new(
+            c->warnings, json_sprintf("the job started without state, although its previous run "
+                                      "had left %s",
+                                      unused));
 }
 
 void hf_succession_combine(struct hf_found_run **runs, size_t count)
@@ -422,6 +493,7 @@ void hf_succession_combine(struct hf_found_run **runs, size_t count)
         }
         c.has_metadata = c.has_metadata || runs[i]->advice.selection.has_metadata;
     }
+    doubt_foreign_start(&c, count);
     warn_about_others(&c, count);
     json_t *put_back = json_incref(c.put_back);
     json_decref(advice->put_back);

@@ -28,6 +28,10 @@ HF_MUST_USE enum hf_status hf_succession_order(struct hf_files_by_uri *places,
  * gets the member "job". */
 void hf_succession_combine(struct hf_found_run **runs, size_t count);
 
+/* Whether a run that was restored from `parent` may be a clone instead of its continuation: the parent was
+ * not stopped, and either ran beside it, or had newer state and is in another cluster. Both are records. */
+bool hf_run_may_be_clone(const json_t *child, const json_t *parent);
+
 /* The run's cluster, or "". */
 const char *hf_found_run_cluster(const struct hf_found_run *run);
 /* The newest candidate that the run has written, restorable or not; or NULL. */

@@ -386,6 +386,47 @@ class OnHoldfast(Base):
         self.run_job(HASHED, None, "FAILED", restore=start, flink=self.cluster("shop", checkpoint_dir=f"file:{self.orders}"))
         self.assert_path(["orders"], start)
 
+    def test_a_fixed_job_id_with_an_outdated_restore_path(self):
+        start = self.savepoint(HASHED, 7, 60)
+        newest = self.run_job(HASHED, 500, "FAILED", restore=start)
+        self.shop.do("DELETE", "")
+        self.shop.leave()
+        self.run_job(HASHED, None, "FAILED", restore=start, flink=self.cluster("shop", checkpoint_dir=f"file:{self.orders}"))
+        self.assert_path(["orders"], newest)
+
+    def test_another_job_with_the_same_id_has_left_the_only_checkpoint(self):
+        self.run_job(JOB, 5, "FAILED", directory=self.dir)
+        self.run_job(JOB, None, "FAILED", name="billing")
+        self.assert_no_path(["billing"], NOT_CHECKED, "orders")
+
+    def test_a_clone_does_not_replace_a_failed_job(self):
+        self.shop.submit(FIRST, "orders", None)
+        old, own = (self.complete(self.shop, FIRST, number) for number in (6, 80))
+        self.shop.end(FIRST, "FAILED")
+        clone = self.run_job(SECOND, 7, None, restore=old, flink=self.cluster("staging"), directory=self.root / "elsewhere")
+        for name in "orders", FIRST:
+            self.assertEqual(self.follow(self.assert_no_path([name], CONFLICT, "clone"), "-q"), [f"file:{clone}\n", f"file:{own}\n"])
+
+    def test_a_cluster_leads_to_the_run_that_continues_its_job(self):
+        first = self.run_job(FIRST, 6, "FAILED")
+        self.assert_path(["shop"], self.run_job(SECOND, 70, "FAILED", restore=first, flink=self.cluster("green")))
+
+    def test_a_restore_abandons_the_run_that_started_empty(self):
+        first = self.run_job(FIRST, 500, "FAILED")
+        self.run_job(SECOND, 1, "CANCELED")
+        self.run_job(THIRD, None, "FAILED", restore=first)
+        self.assert_path(["orders"], first)
+
+    def test_two_empty_starts_do_not_hide_the_state_before_them(self):
+        first = self.run_job(FIRST, 500, "FAILED")
+        self.run_job(SECOND, 1, "FAILED")
+        self.assertIn(str(first), self.assert_path(["orders"], self.run_job(THIRD, 1, "FAILED")))
+
+    def test_a_failed_start_from_another_jobs_state_gives_no_path(self):
+        own = self.run_job(FIRST, 5, "FAILED")
+        self.run_job(THIRD, None, "FAILED", restore=self.run_job(SECOND, 3, "CANCELED", name="billing"))
+        self.assert_no_path(["orders"], NOT_CHECKED, str(own))
+
     def test_the_command_fits_the_version_and_the_target(self):
         application = "application_1700000000000_000"
         for number, (cluster, job, registration, start) in enumerate((
