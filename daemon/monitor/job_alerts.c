@@ -314,13 +314,16 @@ static void failure_report(struct hf_job_alerts *s, const char *path, const stru
     const char *name = strrchr(type, '.') != NULL ? strrchr(type, '.') + 1 : type;
     bool is_lost = hf_runs_state_left(run).size == 0 && run->flags.has_checkpoint &&
                    hf_runs_checkpoint_is_deleted(run);
+    /* Without state of its own, only the cluster leads to that of earlier runs. */
+    bool has_state =
+        run->flags.has_checkpoint || run->flags.has_savepoint || run->restored_from.size > 0;
     hf_alerts_set(
         s->alerts, true, HF_ALERT_JOB_FAILED,
         &(struct hf_alert_labels){.path = path, .job = run->job}, HF_ALERT_CRITICAL,
-        "the job has failed and will not restart%s%.60s%s. %sRun `holdfast recover %s %s`",
+        "the job has failed and will not restart%s%.60s%s. %sRun `holdfast recover %s%s%s`",
         name[0] != '\0' ? " (" : "", name, name[0] != '\0' ? ")" : "",
         is_lost ? "Flink does not retain its checkpoints. " : "", hf_cluster_label(path).text,
-        run->job);
+        has_state ? " " : "", has_state ? run->job : "");
 }
 
 static void empty_start_report(struct hf_job_alerts *s, const char *path,

@@ -145,6 +145,10 @@ class Plugin(Case):
         flink.leave()
         alert, = wait_until(lambda: [each for each in self.firing() if each["rule"] == "job-failed"], BOUND_S, "the alert")
         self.assertTrue(self.cli(*alert["text"].split("`")[1].split()[1:], "-q").endswith(f"{directory}\n"))
+        flink = self.flink()
+        flink.submit(B, "orders")
+        flink.end(B, "FAILED")
+        self.assertTrue(self.cli(*self.alerts()["job-failed", "shop", B]["text"].split("`")[1].split()[1:], "-q").endswith(f"{directory}\n"))
 
     def test_a_failure_ends_with_a_successor_or_a_deletion(self):
         clusters = {name: self.flink(name) for name in ("name", "id", "restored", "deleted", "other")}
