@@ -548,7 +548,9 @@ static enum hf_status follow(const struct searching *from, const struct hf_root 
     if (note->uri[0] == '\0')
         hf_error_set(&why, HF_CORRUPT, "the note cannot be read");
     else if (note->uri[0] == '/' && hf_mount_of_directory(note->uri) < HF_MOUNT_IN_USE)
-        hf_error_set(&why, HF_UNAVAILABLE, "%s is not mounted here", note->uri);
+        hf_error_set(&why, HF_UNAVAILABLE,
+                     "%s is not mounted here. If it was deleted, create it as an empty directory",
+                     note->uri);
     else
         why.status = locate(stored, note->uri, &files, path, &why);
     if (why.status != HF_OK)
