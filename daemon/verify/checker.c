@@ -215,10 +215,13 @@ static void check_send(struct hf_attempt *check)
 
     if (!source_read(check, &source))
         return;
-    if (strcmp(source.graph.blob, check->payload.blob) == 0)
+    /* Since the listing, a first checkpoint may have moved the job to a storage with no free slot. */
+    struct hf_task *task = check->run->task;
+    task->storage = hf_stored_job_storage(&source);
+    if (strcmp(source.graph.blob, check->payload.blob) == 0 && task->storage == check->run->storage)
         order_send(check, &source);
     else
-        check_end(check, 0); /* the job graph was replaced */
+        check_end(check, 0); /* the job graph or the storage has changed */
     hf_job_recovery_release(&source.job.recovery);
 }
 

@@ -489,8 +489,10 @@ bool hf_stored_job_of_key(struct hf_keyspace ks, const struct hf_config *config,
     return true;
 }
 
-static uint64_t storage_of(const struct hf_running_job *job)
+uint64_t hf_stored_job_storage(const struct hf_stored_job *source)
 {
+    const struct hf_running_job *job = &source->job;
+
     return hf_task_storage(hf_text_or(
         job->count > 0 ? job->retained[job->count - 1].uri : job->recovery.blob_dir, ""));
 }
@@ -518,7 +520,7 @@ void hf_stored_jobs_list(struct hf_keyspace ks, const struct hf_config *config,
         job.kind = source.kind;
         job.graph_revision = source.graph_revision;
         job.after_newest = hf_stored_job_after_newest(&source);
-        job.storage = storage_of(&source.job);
+        job.storage = hf_stored_job_storage(&source);
         hf_job_recovery_release(&source.job.recovery);
         out->at[kept++] = job;
     }

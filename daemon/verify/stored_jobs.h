@@ -30,6 +30,8 @@ bool hf_stored_job_of_key(struct hf_keyspace ks, const struct hf_config *config,
 
 /* The ID of the newest checkpoint, plus one. 0: the job has no checkpoint. */
 uint64_t hf_stored_job_after_newest(const struct hf_stored_job *source);
+/* The storage that a check of the job reads, for struct hf_task. */
+uint64_t hf_stored_job_storage(const struct hf_stored_job *source);
 
 /* One job of a listing. */
 struct hf_listed_job {
