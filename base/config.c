@@ -279,7 +279,7 @@ static enum hf_status text_set(char *out, const struct row *row, const char *val
     if (status != HF_OK)
         return status;
     if (row->kind == KIND_SECRET) {
-        snprintf(out, HF_CONFIG_TEXT_MAX, "%s", value);
+        snprintf(out, HF_CONFIG_SECRET_MAX, "%s", value);
         return HF_OK;
     }
     snprintf(tidy, sizeof tidy, "%s", value);

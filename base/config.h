@@ -39,6 +39,7 @@
  * STRING is at most one less. A larger file is refused: the path may name a device without an end. */
 enum {
     HF_CONFIG_TEXT_MAX = 1024,
+    HF_CONFIG_SECRET_MAX = 8192, /* the field of a SECRET, for temporary tokens */
     HF_CONFIG_LONG_MAX = 4 * 1024 * 1024,
     HF_CONFIG_FILE_MAX = 16 * 1024 * 1024,
 };
@@ -198,7 +199,7 @@ enum {
     X(STRING, s3_access_key, "s3.access-key", "", 0, 255, "Access key ID for static credentials.") \
     X(SECRET, s3_secret_key, "s3.secret-key", "", 0, 511,                                          \
       "Secret access key for static credentials.")                                                 \
-    X(SECRET, s3_session_token, "s3.session-token", "", 0, 1023,                                   \
+    X(SECRET, s3_session_token, "s3.session-token", "", 0, 8191,                                   \
       "Session token for temporary static credentials.")                                           \
     X(SECRET_FILE, s3_credentials_file, "s3.credentials-file", "", 0, 1023,                        \
       "File with AWS credential profiles. If set, auto prefers it to credentials in the "          \
@@ -269,7 +270,7 @@ enum {
       "AccessKey ID for static credentials.")                                                      \
     X(SECRET, oss_secret_key, "oss.secret-key", "", 0, 511,                                        \
       "AccessKey secret for static credentials.")                                                  \
-    X(SECRET, oss_security_token, "oss.security-token", "", 0, 1023,                               \
+    X(SECRET, oss_security_token, "oss.security-token", "", 0, 8191,                               \
       "STS token for temporary static credentials.")                                               \
     X(SECRET_FILE, oss_credentials_file, "oss.credentials-file", "", 0, 1023,                      \
       "File with Alibaba Cloud credential profiles, reloaded every minute. If empty, the daemon "  \
@@ -346,7 +347,7 @@ enum {
       "order. Any other value uses only that source.")                                             \
     X(SECRET, azure_account_key, "azure.account-key", "", 0, 511,                                  \
       "Access key of the storage account, in Base64.")                                             \
-    X(SECRET, azure_sas_token, "azure.sas-token", "", 0, 1023,                                     \
+    X(SECRET, azure_sas_token, "azure.sas-token", "", 0, 2047,                                     \
       "Shared access signature (SAS) for the container or the account.")                           \
     X(SECRET_FILE, azure_credentials_file, "azure.credentials-file", "", 0, 1023,                  \
       "File with an Azure Storage connection string. It is read again when the server rejects "    \
@@ -848,7 +849,7 @@ struct hf_config {
 #define HF_CONFIG_FIELD_MSEC HF_CONFIG_NUMBER
 #define HF_CONFIG_FIELD_BOOL HF_CONFIG_NUMBER
 #define HF_CONFIG_FIELD_STRING HF_CONFIG_TEXT
-#define HF_CONFIG_FIELD_SECRET HF_CONFIG_TEXT
+#define HF_CONFIG_FIELD_SECRET(name) char name[HF_CONFIG_SECRET_MAX];
 #define HF_CONFIG_FIELD_LIST HF_CONFIG_TEXT
 #define HF_CONFIG_FIELD_LONG_STRING(name) const char *name;
 #define HF_CONFIG_FIELD_LONG_LIST(name) const char *name;

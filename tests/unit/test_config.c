@@ -64,7 +64,9 @@ HF_TEST(config, the_defaults_are_within_their_own_bounds_and_fit_together)
         char text[32];
         cr_assert_lt(strlen(rows[i].key), sizeof((struct load *)NULL)->key);
         if (is_text(&rows[i])) {
-            cr_assert(rows[i].is_long || rows[i].high < HF_CONFIG_TEXT_MAX);
+            cr_assert(rows[i].is_long ||
+                      rows[i].high < (rows[i].kind == KIND_SECRET ? sizeof config.s3_session_token
+                                                                  : HF_CONFIG_TEXT_MAX));
             ASSERT_SET(rows[i].key, rows[i].fallback_text);
             continue;
         }
@@ -325,6 +327,18 @@ HF_TEST(config, settings_that_contradict_each_other_are_refused)
     cr_assert_eq(hf_config_check(&config, &err), HF_INVALID);
     hf_config_init(&config);
     cr_assert_eq(hf_config_check(&config, &err), HF_OK);
+}
+
+HF_TEST(config, a_session_token_of_several_kilobytes_is_kept_whole)
+{
+    char token[4097] = "";
+
+    memset(token, 'x', sizeof token - 1);
+    hf_config_init(&config);
+    ASSERT_SET("s3.session-token", token);
+    ASSERT_SET("oss.security-token", token);
+    cr_assert_str_eq(config.s3_session_token, token);
+    cr_assert_str_eq(config.oss_security_token, token);
 }
 
 static const char *implied_by(const char *yaml)
