@@ -169,7 +169,8 @@ enum hf_cli_option_class {
     X(keep_for, "keep-for", 0, TIME, OWN, "TIME", "how long to keep the restore points of --keep-every") \
     X(bandwidth, "bandwidth", 0, TEXT, OWN, "SIZE", "copy at most this much per second, such as 50MiB") \
     X(storage, "storage", 0, LIST, OWN, "DIR", \
-      "a storage root of the installation, whose checkpoints keep the files that they reference; it is only read (repeatable)")
+      "a storage root of the installation, whose checkpoints keep the files that they reference; it is only read (repeatable)") \
+    X(mirror, "mirror", 0, TARGET, OWN, "DIR", "the mirror with the cluster's restore points (default: the daemon's mirror.target)")
 /* clang-format on */
 
 struct hf_cli_values {
