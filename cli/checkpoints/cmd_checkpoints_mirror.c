@@ -117,6 +117,8 @@ static enum hf_status mirror_job(struct mirroring *m, size_t index, json_t *entr
                               job.directory, work->cleanup.text);
     if (status == HF_OK && work->doubt.status == HF_UNAVAILABLE)
         status = hf_error_set(&err, HF_UNAVAILABLE, "%s", work->doubt.text);
+    if (status == HF_OK)
+        status = hf_cli_mirror_job_require_sole(&m->jobs, index, &err);
     report_problem(&err, &mirrored->reported);
     if (work->doubt.status == HF_CONFLICT && work->has_published && !mirrored->has_doubted)
         hf_cli_warn("%s", work->doubt.text);
@@ -327,8 +329,7 @@ const struct hf_cli_command hf_command_checkpoints_mirror = {
     .exits = {{4, "FROM has no checkpoint, or a job deleted each checkpoint before it was copied"},
               {5, "another process kept interfering"},
               {8,
-               "a storage failed or is not mounted, the mirror was not cleaned up, or a checkpoint "
-               "is dated in the "
-               "future"},
+               "a storage failed or is not mounted, the mirror was not cleaned up, several jobs "
+               "share a directory, or a checkpoint is dated in the future"},
               {10, "a job's newest checkpoint is not restorable"}},
 };

@@ -10,6 +10,8 @@
 /* A source may list a new job only after its directory has appeared. */
 enum { NAMES_MS = 5 * 60 * 1000 };
 
+#define REMEDY "Give each job its own checkpoint directory"
+
 struct search {
     struct hf_restore_visitor visitor;
     struct hf_cli_mirror_jobs *jobs;
@@ -37,14 +39,25 @@ static void on_named_job(struct hf_inventory *inventory, struct hf_inventory_job
     if (hf_gc_job_is_valid(HF_BYTES_OF_STRING(name)) && strcmp(name, job->history.job) != 0)
         return;
     json_t *other = json_object_get(s->found, directory);
-    if (other != NULL && strcmp(hf_json_text(other, "cluster"), cluster) != 0)
-        json_object_set_new(other, "also", json_string(cluster));
-    else
+    if (other == NULL) {
+        json_object_set_new(s->found, directory,
+                            json_pack("{s:s, s:s, s:s, s:s, s:s*, s:o*}", "id", job->history.job,
+                                      "name", hf_text_or(job->name, ""), "cluster", cluster,
+                                      "newest", newest, "flink_version", job->flink_version,
+                                      "resource", json_deep_copy(job->resource)));
+        return;
+    }
+    const char *first = hf_json_text(other, "newest");
+    if (strcmp(hf_json_text(other, "cluster"), cluster) != 0 ||
+        strcmp(hf_json_text(other, "id"), job->history.job) != 0)
         json_object_set_new(
-            s->found, directory,
-            json_pack("{s:s, s:s, s:s, s:s*, s:o*}", "id", job->history.job, "name",
-                      hf_text_or(job->name, ""), "cluster", cluster, "flink_version",
-                      job->flink_version, "resource", json_deep_copy(job->resource)));
+            other, "also",
+            json_sprintf("job %s of %s and job %s of %s", hf_json_text(other, "id"),
+                         hf_json_text(other, "cluster"), job->history.job, cluster));
+    if (first[0] == '\0')
+        json_object_set_new(other, "newest", json_string(newest));
+    else if (newest[0] != '\0' && strcmp(hf_location_name(first), hf_location_name(newest)) != 0)
+        json_object_set_new(other, "is_contested", json_true());
 }
 
 static const json_t *names_of(const struct hf_cli_mirror_jobs *jobs, size_t index)
@@ -76,12 +89,24 @@ static void read_names(struct hf_cli_mirror_jobs *jobs)
     jobs->named_at_ms = hf_clock_now_ms();
     for (size_t i = 0; i < jobs->count; i++) {
         const json_t *names = names_of(jobs, i);
-        if (json_object_get(names, "also") != NULL)
-            hf_cli_warn(
-                "the clusters %s and %s both use %s, so its restore points may belong to either. "
-                "Give each cluster its own checkpoint directory",
-                hf_json_text(names, "cluster"), hf_json_text(names, "also"), jobs->at[i].directory);
+        if (json_object_get(names, "also") != NULL &&
+            json_object_get(names, "is_contested") == NULL)
+            hf_cli_warn("%s both use %s, so its restore points may belong to either. " REMEDY,
+                        hf_json_text(names, "also"), jobs->at[i].directory);
     }
+}
+
+enum hf_status hf_cli_mirror_job_require_sole(const struct hf_cli_mirror_jobs *jobs, size_t index,
+                                              struct hf_error *err)
+{
+    const json_t *names = names_of(jobs, index);
+
+    if (json_object_get(names, "is_contested") == NULL || json_object_get(names, "also") == NULL)
+        return HF_OK;
+    return hf_error_set(
+        err, HF_UNAVAILABLE,
+        "%.200s both use %.150s, and only the newest checkpoint there is mirrored. " REMEDY,
+        hf_json_text(names, "also"), jobs->at[index].directory);
 }
 
 struct hf_mirror_job hf_cli_mirror_job(const struct hf_cli_mirror_jobs *jobs, size_t index)

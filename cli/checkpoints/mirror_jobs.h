@@ -33,6 +33,9 @@ HF_MUST_USE enum hf_status hf_cli_mirror_jobs_find(struct hf_cli_mirror_jobs *jo
                                                    struct hf_error *err);
 /* Valid until the next search. */
 struct hf_mirror_job hf_cli_mirror_job(const struct hf_cli_mirror_jobs *jobs, size_t index);
+/* HF_UNAVAILABLE: the HA sources list several jobs with different checkpoints in that directory. */
+HF_MUST_USE enum hf_status hf_cli_mirror_job_require_sole(const struct hf_cli_mirror_jobs *jobs,
+                                                          size_t index, struct hf_error *err);
 /* The roots of the HA sources, and the checkpoints of the jobs, which may have been restored from
  * the mirror. */
 struct hf_roots_loader hf_cli_mirror_roots(struct hf_cli_mirror_jobs *jobs);

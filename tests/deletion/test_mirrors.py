@@ -199,6 +199,15 @@ class Mirrors(MirrorScenario):
         self.prepare(*self.line())
         self.check(len(self.points()) == 2, "one job has no restore point")
 
+    def test_jobs_that_share_a_directory_are_not_reported_as_mirrored(self):
+        for store, cluster, job, number, code in ((self.zookeeper, "green", JOB_A, 2, 8), (self.kubernetes, "blue", JOB_B, 2, 8), (self.zookeeper, "green", JOB_A, 4, 0)):
+            self.sandbox.reset({})
+            written = {each: self.checkpoint(f"{self.cp1}/flat", each) for each in sorted({number, 4})}
+            self.store_job(self.kubernetes, "blue", JOB_A, written[4])
+            self.store_job(store, cluster, job, written[number])
+            done = self.attempt(*self.line(), *self.kubernetes.options, *self.zookeeper.options)
+            self.check(done.code == code and "its own checkpoint directory" in done.output and self.points(), f"{cluster}, checkpoint {number}")
+
     def test_a_mirror_inside_its_source_is_refused(self):
         self.complete(1)
         self.to = f"{self.job}/mirror"
