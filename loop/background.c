@@ -9,6 +9,7 @@
 enum {
     MS_NS = 1000 * 1000,
     SLICE_NS = MS_NS,
+    GIVE_WAY_NS = MS_NS / 5,
     URGENT_SLICE_NS = 2 * MS_NS,
     BUDGET_DIVISOR = 4, /* each budget is this part of the available CPU */
     /* For how long an unused budget accumulates. The kernel enforces a quota every 100 ms. */
@@ -94,6 +95,7 @@ static _Thread_local struct {
     bool is_background;
     uint64_t charged_ns; /* its CPU time at the last charge */
     uint64_t next_at;    /* uv_hrtime */
+    uint64_t gives_way_at;
     struct hf_pulse *pulse;
 } thread;
 
@@ -134,19 +136,38 @@ bool hf_background_is_thread(void)
     return thread.is_background;
 }
 
-void hf_background_yield(void)
+/* Charges the thread's CPU time, and returns how long the budget is exceeded. */
+static uint64_t thread_charge(void)
 {
-    if (!thread.is_background || uv_hrtime() < thread.next_at)
-        return;
-    if (thread.pulse != NULL)
-        thread.pulse->beats++;
-    uint64_t cpu_ns = hf_thread_cpu_ns();
+    const uint64_t cpu_ns = hf_thread_cpu_ns();
+
     budget_charge(thread_budget, cpu_ns - thread.charged_ns, 0);
     thread.charged_ns = cpu_ns;
-    uint64_t ms = budget_wait_ms(thread_budget);
+    return budget_wait_ms(thread_budget);
+}
+
+void hf_background_give_way(void)
+{
+    if (!thread.is_background || uv_hrtime() < thread.gives_way_at)
+        return;
+    if (thread_charge() > 0)
+        uv_sleep(1);
+    thread.gives_way_at = uv_hrtime() + GIVE_WAY_NS;
+}
+
+void hf_background_yield(void)
+{
+    if (!thread.is_background || uv_hrtime() < thread.next_at) {
+        hf_background_give_way();
+        return;
+    }
+    if (thread.pulse != NULL)
+        thread.pulse->beats++;
+    const uint64_t ms = thread_charge();
     if (ms > 0)
         uv_sleep((unsigned)(ms < PAUSE_MAX_MS ? ms : PAUSE_MAX_MS));
     thread.next_at = uv_hrtime() + SLICE_NS;
+    thread.gives_way_at = uv_hrtime() + GIVE_WAY_NS;
 }
 
 /* ---------------------------------------------------------------------------- slices */

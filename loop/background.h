@@ -50,6 +50,10 @@ bool hf_background_is_thread(void);
  * Elsewhere it does nothing. Cheap enough for each item of a list. Hold no lock that the loop
  * takes. */
 void hf_background_yield(void);
+/* The same with a pause of at most a millisecond, for loops over bytes while requests are in flight.
+ * The kernel lets a running thread finish its time slice, so a commit would wait for several
+ * milliseconds at each wake-up behind a thread that never pauses. */
+void hf_background_give_way(void);
 
 /* Shows a supervisor whether the threads of one task are blocked. */
 struct hf_pulse {

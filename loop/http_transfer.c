@@ -11,6 +11,7 @@
 #include "loop/http_transfer.h"
 
 #include "base/memory.h"
+#include "loop/background.h"
 #include "loop/clock.h"
 #include "loop/system_ca.h"
 
@@ -462,6 +463,7 @@ static size_t transfer_write_cb(char *data, size_t one, size_t size, void *arg)
 {
     struct hf_transfer *t = arg;
 
+    hf_background_give_way();
     size *= one;
     t->heard = true;
     t->moved_ms = hf_clock_now_ms();

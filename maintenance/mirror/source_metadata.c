@@ -1,13 +1,17 @@
 #include "maintenance/mirror/source_metadata.h"
 
 #include "base/memory.h"
+#include "loop/background.h"
 #include "maintenance/copy/copy.h"
 #include "maintenance/storage/file_source.h"
 #include "maintenance/storage/files_folder.h"
 
 #include <string.h>
 
-enum { PIECE_SIZE = 256 * 1024 };
+enum {
+    PIECE_SIZE = 256 * 1024,
+    READ_SIZE_MAX = 64 * 1024, /* between two chances to yield the CPU */
+};
 
 /* One reading of the file on its storage. */
 struct pass {
@@ -31,6 +35,9 @@ static enum hf_status pass_read(void *arg, void *out, size_t size, size_t *out_s
 {
     struct pass *p = arg;
     struct hf_source_metadata *m = p->metadata;
+
+    hf_background_give_way();
+    size = size < READ_SIZE_MAX ? size : READ_SIZE_MAX;
     enum hf_status status =
         m->go_on(m->arg, 0)
             ? p->file.source.read(p->file.source.arg, out, size, out_size, &p->failure)

@@ -14,6 +14,7 @@
 #include "base/bytes.h"
 #include "base/memory.h"
 #include "base/uri.h"
+#include "loop/background.h"
 #include "loop/clock.h"
 #include "maintenance/storage/access.h"
 #include "maintenance/storage/activity.h"
@@ -297,6 +298,7 @@ static enum hf_status folder_read(struct hf_gc_stream *stream, void *out, size_t
 {
     ssize_t n;
 
+    hf_background_give_way();
     do
         n = read(stream->fd, out, size);
     while (n < 0 && errno == EINTR);
@@ -378,6 +380,7 @@ static enum hf_status write_synced(int fd, const char *path, const struct hf_gc_
 
     do {
         status = content->next(content->arg, &piece, err);
+        hf_background_give_way();
         if (status == HF_OK)
             status = hf_safe_write(fd, path, piece, err);
         if (status == HF_OK && (unflushed += piece.size) >= FLUSH_BYTES) {

@@ -13,6 +13,7 @@
 #include "base/memory.h"
 #include "base/text.h"
 #include "base/uri.h"
+#include "loop/background.h"
 #include "loop/clock.h"
 #include "maintenance/storage/access.h"
 #include "maintenance/storage/activity.h"
@@ -39,6 +40,7 @@ enum {
 struct hf_blob_req *hf_object_request_begin(struct hf_object_files *of,
                                             struct hf_object_request *call)
 {
+    hf_background_give_way();
     hf_concurrent_wait(&of->loop, &of->is_busy, false);
     of->is_busy = ++of->requests >= of->requests_max;
     call->req.arg = of;

@@ -1,6 +1,7 @@
 /* Reads a remote file in pieces. Many callers need only the first bytes, so reading ahead begins
  * with the second piece. */
 #include "base/memory.h"
+#include "loop/background.h"
 #include "maintenance/storage/activity.h"
 #include "maintenance/storage/object_files.h"
 
@@ -47,6 +48,7 @@ static void piece_request(struct hf_gc_stream *s, uint64_t size)
 static enum hf_status piece_next(struct hf_gc_stream *s, struct hf_error *err)
 {
     hf_blob_req_release(&s->pieces[s->first].call.req);
+    hf_background_give_way();
     s->first = (s->first + 1) % PIECES_MAX;
     s->ahead--;
     s->used = 0;
