@@ -375,6 +375,9 @@ enum hf_status hf_config_set(struct hf_config *config, const char *key, const ch
         return hf_error_set(err, HF_INVALID, "%s: " HF_SECRET_NOT_A_PATH, row->key);
     if (strcmp(row->key, "store") == 0 && hf_secret_is_in_uri(value))
         return hf_error_set(err, HF_INVALID, "store: " HF_SECRET_IN_URI);
+    /* Only the periods for which something is kept can last for years. */
+    if (row->kind == KIND_MSEC && row->high > 365 * HF_DAY && hf_time_may_mean_months(value))
+        return hf_error_set(err, HF_INVALID, "%s: '%.64s' " HF_TIME_IS_AMBIGUOUS, row->key, value);
     if (is_text(row)) {
         status = row->is_long ? long_text_set(field_at(config, row), row, value, err)
                               : text_set(field_at(config, row), row, value, err);

@@ -178,6 +178,11 @@ bool hf_time_parse(const char *text, uint64_t bare, uint64_t *out_ms)
     return true;
 }
 
+bool hf_time_may_mean_months(const char *text)
+{
+    return strcmp(text + strspn(text, "0123456789. "), "M") == 0;
+}
+
 bool hf_size_parse(const char *text, uint64_t *out_bytes)
 {
     return sum_units(size_units, text, 1, out_bytes);

@@ -21,7 +21,10 @@
  * if it needs one. False: it is not a time, or longer than 30 years; *out_ms then is as it
  * was. */
 bool hf_time_parse(const char *text, uint64_t bare, uint64_t *out_ms);
-/* The same for a size in bytes. A number without a unit is bytes. */
+/* Whether the unit is M, which hf_time_parse reads as minutes and other retention tools as months. */
+bool hf_time_may_mean_months(const char *text);
+#define HF_TIME_IS_AMBIGUOUS "is ambiguous: write minutes as 6min, and months as days, such as 180d"
+/* The same as hf_time_parse for a size in bytes. A number without a unit is bytes. */
 bool hf_size_parse(const char *text, uint64_t *out_bytes);
 /* A whole number without a unit. */
 bool hf_count_parse(const char *text, uint64_t *out);

@@ -32,12 +32,10 @@ bool hf_cli_count(const char *text, uint64_t *out)
     return text[strspn(text, "0123456789")] == '\0' && hf_count_parse(text, out);
 }
 
-/* Units are case-insensitive, but other retention tools use M for months. */
-static bool may_mean_months(const struct hf_cli_option *option, const char *value)
+static bool is_age(const struct hf_cli_option *option)
 {
-    return (strstr(option->name, "older-than") != NULL || strcmp(option->name, "keep-for") == 0 ||
-            strcmp(option->name, "min-age") == 0) &&
-           strcmp(value + strspn(value, "0123456789. "), "M") == 0;
+    return strstr(option->name, "older-than") != NULL || strcmp(option->name, "keep-for") == 0 ||
+           strcmp(option->name, "min-age") == 0;
 }
 
 enum hf_status hf_cli_option_set(struct hf_cli_options *options, const struct hf_cli_option *option,
@@ -64,11 +62,9 @@ enum hf_status hf_cli_option_set(struct hf_cli_options *options, const struct hf
             return hf_error_set(err, HF_INVALID,
                                 "--%s '%s' is not a duration such as 90s, 24h or 7d", option->name,
                                 value);
-        if (may_mean_months(option, value))
-            return hf_error_set(err, HF_INVALID,
-                                "--%s '%s' is ambiguous: write minutes as 6min, and months as "
-                                "days, such as 180d",
-                                option->name, value);
+        if (is_age(option) && hf_time_may_mean_months(value))
+            return hf_error_set(err, HF_INVALID, "--%s '%s' " HF_TIME_IS_AMBIGUOUS, option->name,
+                                value);
         number->given = true;
         break;
     case HF_OPTION_COUNT:
