@@ -1,6 +1,7 @@
 #include "cli/common/roots.h"
 
 #include "base/mutant.h"
+#include "cli/common/command.h"
 #include "cli/common/daemon_roots.h"
 #include "cli/common/ha_sources.h"
 #include "cli/common/installation.h"
@@ -32,8 +33,12 @@ static void add_stock_ha(struct hf_cli *cli, struct hf_cli_options named,
     cli->opt = named;
     enum hf_status status = hf_ha_sources_new(cli, &sources, &err);
     cli->opt = own;
-    if (status == HF_OK)
+    if (status == HF_OK) {
+        sources->settings.reads_workloads = own.older_than.given ||
+                                            own.savepoints_older_than.given ||
+                                            strcmp(cli->command->name, "checkpoints delete") == 0;
         status = hf_orphans_open(&sources->orphans, &sources->settings, &err);
+    }
     if (status == HF_OK)
         hf_orphans_add_roots(&sources->orphans, which, roots);
     else

@@ -17,7 +17,7 @@ enum { EXTERNAL_MS = 5 * 1000 };
 /* The slots of a process load in turn. */
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static struct hf_roots external;
-static _Atomic uint64_t external_until;
+static uint64_t external_until;
 
 struct hf_wire hf_question_of(enum hf_question_kind kind)
 {
@@ -94,23 +94,35 @@ static enum hf_status load_own(void *slot, struct hf_roots *out, struct hf_error
 }
 
 /* The daemon's roots are read last, because an import writes them before it deletes its source. */
-static enum hf_status load_all(void *arg, struct hf_roots *out, struct hf_error *err)
+static enum hf_status load_external(struct hf_slot *slot, bool is_for_retention,
+                                    struct hf_roots *out, struct hf_error *err)
 {
-    struct hf_slot *slot = arg;
     const struct hf_confinement *confinement = hf_confinement_set(NULL);
 
     hf_pulse_wait_begin();
     pthread_mutex_lock(&lock);
     hf_pulse_wait_end();
-    if (hf_clock_now_ms() >= external_until && !HF_MUTANT(gc_daemon_ignores_scanner)) {
+    if ((is_for_retention || hf_clock_now_ms() >= external_until) &&
+        !HF_MUTANT(gc_daemon_ignores_scanner)) {
         hf_roots_release(&external);
-        hf_orphan_sources_add_roots(slot->config, &external);
+        hf_orphan_sources_add_roots(slot->config, is_for_retention, &external);
         external_until = hf_clock_now_ms() + EXTERNAL_MS;
     }
     enum hf_status status = load_with(slot, &external, out, err);
     pthread_mutex_unlock(&lock);
     hf_confinement_set(confinement);
     return status;
+}
+
+static enum hf_status load_all(void *slot, struct hf_roots *out, struct hf_error *err)
+{
+    return load_external(slot, false, out, err);
+}
+
+enum hf_status hf_root_loader_for_retention(struct hf_slot *slot, struct hf_roots *out,
+                                            struct hf_error *err)
+{
+    return load_external(slot, true, out, err);
 }
 
 struct hf_roots_loader hf_root_loader_of(struct hf_slot *slot)
@@ -121,11 +133,6 @@ struct hf_roots_loader hf_root_loader_of(struct hf_slot *slot)
 struct hf_roots_loader hf_root_loader_of_daemon(struct hf_slot *slot)
 {
     return (struct hf_roots_loader){load_own, slot};
-}
-
-void hf_root_loader_forget(void)
-{
-    external_until = 0;
 }
 
 static void visit_configured(const struct hf_slot *slot, hf_registration_visit visit, void *arg)

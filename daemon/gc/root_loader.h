@@ -17,8 +17,10 @@ struct hf_wire hf_question_of(enum hf_question_kind kind);
 struct hf_roots_loader hf_root_loader_of(struct hf_slot *slot);
 /* The same without the sources in orphans.*. */
 struct hf_roots_loader hf_root_loader_of_daemon(struct hf_slot *slot);
-/* The next load reads the sources in orphans.* again. */
-void hf_root_loader_forget(void);
+/* Loads the roots as hf_root_loader_of does, but always reads the sources in orphans.*, and also the
+ * restore paths in their workloads. */
+HF_MUST_USE enum hf_status hf_root_loader_for_retention(struct hf_slot *slot, struct hf_roots *out,
+                                                        struct hf_error *err);
 
 struct hf_registrations hf_registrations_of(struct hf_slot *slot);
 

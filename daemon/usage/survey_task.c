@@ -40,10 +40,8 @@ static bool apply_goes_on(void *arg, const struct hf_gc_done *done)
 static enum hf_status roots_load(void *arg, struct hf_roots *out, struct hf_error *err)
 {
     const struct survey_task *task = arg;
-    const struct hf_roots_loader loader = hf_root_loader_of(task->slot);
 
-    hf_root_loader_forget();
-    return loader.load(loader.arg, out, err);
+    return hf_root_loader_for_retention(task->slot, out, err);
 }
 
 /* The CLI shows such a gap to the user, who then decides. The daemon has no such confirmation. */

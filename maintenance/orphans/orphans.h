@@ -35,6 +35,9 @@ struct hf_orphans_settings {
     bool of_context;
     /* hf_orphans_add_roots reads all namespaces, and namespace_ only if that is forbidden. */
     bool widens_roots;
+    /* It also adds the restore paths in workloads. That lists all of them, so set it only if a
+     * completed checkpoint or savepoint may be deleted. */
+    bool reads_workloads;
     /* NULL: ZooKeeper is not looked at. */
     const struct hf_zk_login *zookeeper;
     /* high-availability.zookeeper.path.root; NULL: "/flink". */

@@ -24,6 +24,7 @@ enum {
     MAPS_MAX = 64,
     NAME_MAX_SIZE = 256,
     ID_SIZE = 1024,
+    WORD_SIZE = 8192,
 };
 
 struct reading {
@@ -37,6 +38,9 @@ struct reading {
     /* what was not read, and matters only if no configuration file was */
     char beside[HF_FLINK_UNREAD_MAX + 1];
     bool failed;
+    /* If set, it receives the words with a slash. */
+    void (*visit)(void *arg, const char *word);
+    void *arg;
 };
 
 /* Notes what was not read. The first note stays: one is enough for a person to look. */
@@ -86,6 +90,7 @@ static const json_t *map_data(struct reading *r, const json_t *reference)
     if (json_is_object(kept))
         return kept;
     const char *why = json_string_value(kept);
+    r->failed = r->failed || (r->visit != NULL && why != NULL && why[0] != '\0');
     if (why != NULL && why[0] != '\0')
         note_unread(r, "ConfigMap %.100s: %s", name, why);
     else if (!json_is_true(json_object_get(reference, "optional")))
@@ -125,13 +130,31 @@ static void take_id(struct reading *r, const char *text, size_t size, bool is_fl
     r->failed = r->failed || json_array_append_new(r->out->ids, json_string(start)) != 0;
 }
 
+/* A word with an unknown variable is visited as it is. */
+static void visit_words(const struct reading *r, const char *text)
+{
+    static const char separators[] = " \t\r\n'\";";
+    struct hf_variables variables = {.get = variable_get, .arg = r->variables};
+    char word[WORD_SIZE];
+
+    for (size_t size; *(text += strspn(text, separators)) != '\0'; text += size) {
+        size = strcspn(text, separators);
+        if (!hf_variables_expand(&variables, text, size, word, sizeof word))
+            snprintf(word, sizeof word, "%.*s", (int)size, text);
+        if (strchr(word, '/') != NULL)
+            r->visit(r->arg, word);
+    }
+}
+
 /* Adds every cluster-id in a text with settings. In Flink's configuration file each counts as
  * Flink's own. */
 static void take_text(struct reading *r, const char *text, bool is_file)
 {
     struct hf_cluster_id found;
 
-    while (hf_cluster_id_next(&text, &found))
+    if (r->visit != NULL)
+        visit_words(r, text);
+    while (r->visit == NULL && hf_cluster_id_next(&text, &found))
         take_id(r, found.text, found.size, found.is_flinks || is_file);
 }
 
@@ -393,6 +416,26 @@ bool hf_flink_settings_read(struct hf_flink_settings *settings, const struct hf_
     json_decref(out->ids);
     *out = (struct hf_flink_ids){0};
     return false;
+}
+
+bool hf_flink_settings_visit(struct hf_flink_settings *settings, const struct hf_flink_pod *pod,
+                             void (*visit)(void *arg, const char *word), void *arg)
+{
+    json_auto_t *variables = json_object();
+    json_auto_t *ids = json_array();
+    struct reading r = {.from = settings,
+                        .pod = pod,
+                        .out = &(struct hf_flink_ids){.ids = ids},
+                        .variables = variables,
+                        .visit = visit,
+                        .arg = arg};
+
+    if (settings->maps == NULL)
+        settings->maps = json_object();
+    if (variables == NULL || ids == NULL || settings->maps == NULL)
+        return false;
+    read_maps(&r);
+    return !r.failed;
 }
 
 void hf_flink_settings_release(struct hf_flink_settings *settings)

@@ -37,4 +37,10 @@ struct hf_flink_ids {
 HF_MUST_USE bool hf_flink_settings_read(struct hf_flink_settings *settings,
                                         const struct hf_flink_pod *pod, struct hf_flink_ids *out);
 
+/* Visits every word with a slash in the pod's settings, with its known variables replaced. False: a
+ * ConfigMap that exists could not be read, or no memory. */
+HF_MUST_USE bool hf_flink_settings_visit(struct hf_flink_settings *settings,
+                                         const struct hf_flink_pod *pod,
+                                         void (*visit)(void *arg, const char *word), void *arg);
+
 #endif

@@ -4,6 +4,7 @@
 #include "base/mutant.h"
 #include "base/text.h"
 #include "gc/formats/ha_files.h"
+#include "maintenance/sources/flink_workload_paths.h"
 #include "maintenance/sources/observation.h"
 
 #include <stdio.h>
@@ -49,6 +50,7 @@ struct listing {
     struct hf_root root;
     /* "namespace/name" of each session cluster, with its spec. */
     json_t *sessions;
+    struct hf_flink_settings settings;
 };
 
 /* The operator also writes placeholders, such as KUBERNETES_OPERATOR_LAST_STATE, into these
@@ -187,6 +189,27 @@ static enum hf_status visit_snapshot(void *arg, json_t *item)
     return HF_OK;
 }
 
+static void on_workload_path(void *listing, const char *path)
+{
+    add_restore_path(listing, path);
+}
+
+static enum hf_status visit_workload(void *arg, json_t *item)
+{
+    struct listing *l = arg;
+    const json_t *meta = json_object_get(item, "metadata");
+    char name[NAME_SIZE];
+
+    snprintf(name, sizeof name, "%s/%s", hf_json_text(meta, "namespace"),
+             hf_json_text(meta, "name"));
+    l->root = (struct hf_root){.source = "kubernetes", .cluster = name};
+    if (!hf_flink_workload_paths(&l->settings, item, on_workload_path, l))
+        hf_roots_not_checked(l->roots, "the restore path of %.200s (a ConfigMap cannot be read)",
+                             name);
+    l->root = (struct hf_root){0};
+    return HF_OK;
+}
+
 /* Kubernetes returns 403 to a user without permission even if the group does not exist, but every
  * user may ask whether a group exists. */
 enum hf_status hf_flink_list_optional(struct hf_kube_client *client, const char *group,
@@ -207,28 +230,33 @@ enum hf_status hf_flink_list_optional(struct hf_kube_client *client, const char 
 }
 
 void hf_flink_operator_add_roots(struct hf_kube_client *client, const char *namespace_,
-                                 const char *fallback, struct hf_roots *roots)
+                                 const char *fallback, bool with_workloads, struct hf_roots *roots)
 {
     static const struct {
+        const char *group;
         const char *resource;
         enum hf_status (*visit)(void *arg, json_t *item);
-    } kinds[] = {{"flinkdeployments", visit_job},
-                 {"flinksessionjobs", visit_job},
-                 {"flinkstatesnapshots", visit_snapshot}};
+    } kinds[] = {{api, "flinkdeployments", visit_job},
+                 {api, "flinksessionjobs", visit_job},
+                 {api, "flinkstatesnapshots", visit_snapshot},
+                 {"/apis/apps/v1", "deployments", visit_workload},
+                 {"/apis/apps/v1", "statefulsets", visit_workload},
+                 {"/apis/batch/v1", "jobs", visit_workload}};
     json_auto_t *sessions = json_object();
-    struct listing l = {.roots = roots, .sessions = sessions};
+    struct listing l = {.roots = roots, .sessions = sessions, .settings.client = client};
 
-    for (size_t i = 0; i < HF_COUNT_OF(kinds); i++) {
+    for (size_t i = 0; i < HF_COUNT_OF(kinds) && (with_workloads || kinds[i].group == api); i++) {
+        const char *group = kinds[i].group;
         char path[NAME_SIZE];
         struct hf_kube_list list = {.path = path, .visit = kinds[i].visit, .arg = &l};
         struct hf_error err = {0};
-        snprintf(path, sizeof path, "%s%s%s/%s", api, namespace_ != NULL ? "/namespaces/" : "",
+        snprintf(path, sizeof path, "%s%s%s/%s", group, namespace_ != NULL ? "/namespaces/" : "",
                  hf_text_or(namespace_, ""), kinds[i].resource);
-        enum hf_status status = hf_flink_list_optional(client, api, &list, &err);
+        enum hf_status status = hf_flink_list_optional(client, group, &list, &err);
         if (status == HF_FORBIDDEN && list.code == 403 && fallback != NULL) {
-            snprintf(path, sizeof path, "%s/namespaces/%s/%s", api, fallback, kinds[i].resource);
+            snprintf(path, sizeof path, "%s/namespaces/%s/%s", group, fallback, kinds[i].resource);
             list = (struct hf_kube_list){.path = path, .visit = kinds[i].visit, .arg = &l};
-            status = hf_flink_list_optional(client, api, &list, &err);
+            status = hf_flink_list_optional(client, group, &list, &err);
             if (status == HF_OK)
                 hf_roots_not_checked(roots, "%s outside namespace %s (no permission)",
                                      kinds[i].resource, fallback);
@@ -242,4 +270,5 @@ void hf_flink_operator_add_roots(struct hf_kube_client *client, const char *name
         else if (status != HF_OK)
             hf_roots_fail(roots, status, "cannot list %s: %s", kinds[i].resource, err.text);
     }
+    hf_flink_settings_release(&l.settings);
 }

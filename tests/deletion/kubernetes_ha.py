@@ -156,6 +156,11 @@ class KubernetesHa(FlinkHaStore):
         if replicas:
             self._edit(cluster, "cluster", {})  # the leader renews its lease
 
+    def add_workload(self, plural: str, name: str, container: Resource, volumes: tuple[Resource, ...] = ()) -> None:
+        """Written by hand, and scaled to zero."""
+        pod = {"containers": [{"name": "main", "image": "flink", **container}], "volumes": volumes}
+        self.api.store(plural, {"metadata": {"name": name}, "spec": {"replicas": 0, "template": {"spec": pod}}})
+
     def has_deployment(self, cluster: str) -> bool:
         return ("deployments", cluster) in self.api.resources
 

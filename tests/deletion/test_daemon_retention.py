@@ -125,6 +125,16 @@ class DaemonRetention(Retention):
         self.assert_intact(suspended)
         self.assertIn(f"/mistyped {messages.ROOT_IS_MISSING}", report["retention"]["error"] or "")
 
+    def test_a_stopped_deployment_keeps_its_restore_path(self):
+        (declared, _), (ended, _) = self.ended(self.cp1), self.ended(self.cp1, JOB_B)
+        self.kubernetes.add_workload("deployments", "orders", {"args": ["standalone-job", "--fromSavepoint", self.uri(declared)]})
+        self.clock.advance(wall=40 * DAY)
+        self.configure({"retention.ha-services": "kubernetes", "orphans.kubernetes": "true", "orphans.kubernetes.kubeconfig": self.sandbox.kubeconfig,
+                        "orphans.watch": "false", "orphans.interval": "1d"})
+        self.turn()
+        self.assert_intact(declared)
+        self.assert_deleted(ended)
+
     def test_the_daemons_retention_keeps_a_job_without_roots(self):
         job = PluginJob(self, "blue", JOB_A, self.cp1, submit=False)
         job.session.call("PUT", f"/results/{JOB_A}", {"result": {"id": JOB_A}})  # its cleanup has not finished
@@ -194,6 +204,7 @@ class DaemonRetention(Retention):
         for changed, cause in (
                 ({"gc.policy": "report"}, "needs gc.policy: clean"), ({"retention.directories": ""}, "need retention.directories"),
                 ({"retention.older-than": "0"}, "needs retention.older-than"), ({"retention.older-than": "30"}, "at least 1h"),
+                *(({key: "72M"}, "is ambiguous") for key in ("retention.older-than", "trash.keep", "mirror.keep-for")),
                 ({"retention.ha-services": ""}, "needs retention.ha-services"), ({"retention.ha-services": "holdfast,etcd"}, "'etcd' is not"),
                 ({"retention.ha-services": "kubernetes"}, "needs orphans.kubernetes"), ({"retention.ha-services": "zookeeper"}, "orphans.zookeeper.quorum"),
                 ({"retention.ha-services": "zookeeper", "door.listen": self.sandbox.quorum(True)}, "orphans.zookeeper.quorum"),

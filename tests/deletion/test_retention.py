@@ -225,6 +225,22 @@ class Needs(Retention):
             self.assert_intact(checkpoint)
         self.assert_deleted(expired)
 
+    def test_a_stopped_workload_keeps_its_restore_path(self):
+        *named, unnamed = (self.savepoint(f"savepoint-aaaaaa-00000000000{number}") for number in range(6))
+        checkpoint, _ = self.ended(self.cp1)
+        argument, script, variable, mounted, metadata_file = map(self.uri, named)
+        add = self.kubernetes.add_workload
+        add("deployments", "argument", {"args": ["standalone-job", "--fromSavepoint", argument]})
+        add("jobs", "script", {"command": ["sh", "-c", f"flink run -s '{script}/' job.jar; flink run -Dexecution.state-recovery.path={self.uri(checkpoint)} job.jar"]})
+        add("statefulsets", "variable", {"env": [{"name": "BASE", "value": os.path.dirname(variable)}], "args": ["-s", f"$(BASE)/{os.path.basename(variable)}"]})
+        add("deployments", "properties", {"env": [{"name": "FLINK_PROPERTIES", "value": f"a: b\nexecution.savepoint.path: {metadata_file}/_metadata\nc: d"}]})
+        add("deployments", "mounted", {"args": ["standalone-job"]}, ({"name": "conf", "configMap": {"name": "conf"}},))
+        self.kubernetes.api.store("configmaps", {"metadata": {"name": "conf"}, "data": {"config.yaml": f'execution:\n  savepoint:\n    path: "{mounted}"\n'}})
+        self.retain(*MONTH, "--savepoints-older-than", "30d", "--kubernetes", "-A", "--apply")
+        for snapshot in (*named, checkpoint):
+            self.assert_intact(snapshot)
+        self.assert_deleted(unnamed)
+
     def test_a_pin_keeps_files_in_another_expired_directory(self):
         expired, lent = self.ended(self.cp1)
         pinned, _ = self.ended(self.cp2, JOB_B, [lent])

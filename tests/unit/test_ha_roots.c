@@ -110,7 +110,7 @@ static void add_resources(const char *yaml)
     unlink(path);
     cr_assert_eq(status, HF_OK, "%s", err.text);
     cr_assert_eq(hf_kube_client_open(&client, &options, &err), HF_OK);
-    hf_flink_operator_add_roots(client, NULL, NULL, &roots);
+    hf_flink_operator_add_roots(client, NULL, NULL, false, &roots);
     hf_kube_client_close(client);
     hf_kube_files_close(options.files);
 }

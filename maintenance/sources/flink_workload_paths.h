@@ -1,0 +1,14 @@
+/* maintenance/sources/flink_workload_paths.h: the checkpoints and savepoints that a Deployment,
+ * StatefulSet or Job names in its settings, as in `--fromSavepoint PATH`. While the workload is stopped,
+ * no HA metadata shows that it needs them. */
+#ifndef HF_MAINTENANCE_SOURCES_FLINK_WORKLOAD_PATHS_H
+#define HF_MAINTENANCE_SOURCES_FLINK_WORKLOAD_PATHS_H
+
+#include "maintenance/sources/flink_kubernetes_settings.h"
+
+/* Visits each path that ends in a name that Flink gives to a snapshot, whichever option has it. Reads
+ * the ConfigMaps of a workload that mentions Flink. False: one of them could not be read. */
+HF_MUST_USE bool hf_flink_workload_paths(struct hf_flink_settings *settings, const json_t *workload,
+                                         void (*visit)(void *arg, const char *path), void *arg);
+
+#endif
