@@ -12,7 +12,6 @@ import java.util.ArrayDeque;
 import java.util.HashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.Future;
 
@@ -39,7 +38,7 @@ final class JobState implements CheckpointIDCounter {
     private final ArrayDeque<long[]> blocks = new ArrayDeque<>();
     /** Softly: Flink holds all of it when it recovers the job, and if it does not, it can be read again. */
     private SoftReference<Seen> seen = new SoftReference<>(null);
-    private volatile CompletableFuture<Set<Long>> occupied = CompletableFuture.completedFuture(Set.of());
+    private volatile List<OccupiedIds> occupied = List.of();
     private boolean isTaken;
     private long next = INITIAL_CHECKPOINT_ID;
 
@@ -149,18 +148,26 @@ final class JobState implements CheckpointIDCounter {
     public void start() {}
 
     /** The result is awaited by the first checkpoint, so the recovery does not wait for the storage. */
-    void skip(CompletableFuture<Set<Long>> ids) {
+    void skip(List<OccupiedIds> ids) {
         occupied = ids;
     }
 
     @Override
     public long getAndIncrement() throws Exception {
-        Set<Long> skipped = occupied.get();
         long id;
         do {
             id = takeId();
-        } while (skipped.contains(id));
+        } while (isOccupied(id));
         return id;
+    }
+
+    private boolean isOccupied(long id) throws InterruptedException {
+        for (OccupiedIds directory : occupied) {
+            if (directory.has(id)) {
+                return true;
+            }
+        }
+        return false;
     }
 
     private synchronized long takeId() throws IOException {

@@ -8,12 +8,16 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 import java.io.IOException;
+import java.time.Duration;
+import java.util.ArrayList;
 import java.util.HashSet;
 import java.util.List;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Executor;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.TimeoutException;
 import java.util.regex.Matcher;
 import java.util.regex.Pattern;
 
@@ -26,30 +30,91 @@ final class OccupiedIds {
     private static final Logger LOG = LoggerFactory.getLogger(OccupiedIds.class);
     private static final Pattern NAME = Pattern.compile("chk-(\\d{1,18})");
 
-    private OccupiedIds() {}
+    private final Path directory;
+    private final Executor io;
+    private final long timeoutNanos;
+    private final long listingDeadline;
+    private CompletableFuture<Set<Long>> listing;
+    private CompletableFuture<Boolean> probe = CompletableFuture.completedFuture(false);
+    private volatile boolean hasWarned;
 
-    /** Lists the job's directories in the background. The result is empty if that takes longer than holdfast.commit.timeout. */
-    static CompletableFuture<Set<Long>> find(JobState job, JsonNode listed, Executor io) {
-        return CompletableFuture.supplyAsync(() -> list(job, listed), io)
-                .completeOnTimeout(Set.of(), job.cluster.commitTimeout.toMillis(), TimeUnit.MILLISECONDS);
+    /** Lists the directory in the background. */
+    OccupiedIds(Path directory, Duration timeout, Executor io) {
+        this.directory = directory;
+        this.io = io;
+        this.timeoutNanos = timeout.toNanos();
+        this.listingDeadline = System.nanoTime() + timeoutNanos;
+        this.listing = CompletableFuture.supplyAsync(this::list, io);
     }
 
-    private static Set<Long> list(JobState job, JsonNode listed) {
+    /** One for each directory of the job. */
+    static List<OccupiedIds> find(JobState job, JsonNode listed, Executor io) {
+        List<OccupiedIds> all = new ArrayList<>();
+        for (Path directory : directories(job, listed)) {
+            all.add(new OccupiedIds(directory, job.cluster.commitTimeout, io));
+        }
+        return all;
+    }
+
+    /**
+     * Until a listing has succeeded, this looks for the ID's own {@code _metadata}. If that fails too, the ID counts as free: a job
+     * must keep checkpointing although an earlier directory is unreachable, or although it may only write.
+     */
+    synchronized boolean has(long id) throws InterruptedException {
+        Set<Long> ids = await(listing, listingDeadline - System.nanoTime());
+        if (ids != null) {
+            return ids.contains(id);
+        }
+        if (listing.isDone()) {
+            listing = CompletableFuture.supplyAsync(this::list, io);
+        }
+        if (!probe.isDone()) {
+            return false;
+        }
+        probe = CompletableFuture.supplyAsync(() -> hasMetadata(id), io);
+        return Boolean.TRUE.equals(await(probe, timeoutNanos));
+    }
+
+    private <T> T await(CompletableFuture<T> result, long nanos) throws InterruptedException {
+        try {
+            return result.get(nanos, TimeUnit.NANOSECONDS);
+        } catch (ExecutionException | TimeoutException e) {
+            warn(e);
+            return null;
+        }
+    }
+
+    private void warn(Exception cause) {
+        if (!hasWarned) {
+            hasWarned = true;
+            LOG.warn("Holdfast: {} cannot be listed, so each checkpoint first looks for a leftover with its ID: {}", directory,
+                    cause.toString());
+        }
+    }
+
+    /** Null: the listing has failed. */
+    private Set<Long> list() {
         Set<Long> ids = new HashSet<>();
         try {
-            for (Path directory : directories(job, listed)) {
-                for (FileStatus each : StateFiles.list(directory)) {
-                    Matcher name = NAME.matcher(each.getPath().getName());
-                    if (name.matches()) {
-                        ids.add(Long.parseLong(name.group(1)));
-                    }
+            for (FileStatus each : StateFiles.list(directory)) {
+                Matcher name = NAME.matcher(each.getPath().getName());
+                if (name.matches()) {
+                    ids.add(Long.parseLong(name.group(1)));
                 }
             }
-        } catch (IOException | RuntimeException e) {
-            LOG.warn("Holdfast: the checkpoint directory of job {} cannot be listed, so the IDs of leftover checkpoints in it are not "
-                    + "skipped: {}", job.job, e.toString());
+        } catch (IOException e) {
+            warn(e);
+            return null;
         }
         return ids;
+    }
+
+    private boolean hasMetadata(long id) {
+        try {
+            return directory.getFileSystem().exists(new Path(directory, "chk-" + id + "/_metadata"));
+        } catch (IOException e) {
+            return false;
+        }
     }
 
     /** The job may set a directory of its own, which only its checkpoints show. A new deployment may have another directory. */

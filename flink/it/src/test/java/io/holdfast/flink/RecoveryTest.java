@@ -17,6 +17,7 @@ import java.io.IOException;
 import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.time.Duration;
 import java.util.List;
 import java.util.Map;
 import java.util.TreeMap;
@@ -24,6 +25,7 @@ import java.util.TreeSet;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.CyclicBarrier;
 import java.util.concurrent.TimeUnit;
+import java.util.concurrent.atomic.AtomicBoolean;
 
 /** What a takeover asks for when there are several jobs. */
 @Timeout(60)
@@ -77,6 +79,18 @@ class RecoveryTest extends Leading {
         store();
         CheckpointIDCounter counter = cluster.recovery.counter(JOB);
         assertEquals(List.of(next, next + 3, next + 5), List.of(counter.getAndIncrement(), counter.getAndIncrement(), counter.getAndIncrement()));
+    }
+
+    @Test
+    void an_existing_checkpoint_is_found_while_the_listing_hangs() throws Exception {
+        checkpoint(JOB, folder, 2);
+        AtomicBoolean isListing = new AtomicBoolean(true);
+        OccupiedIds ids = new OccupiedIds(new org.apache.flink.core.fs.Path(folder.toUri()), Duration.ZERO, task -> {
+            if (!isListing.getAndSet(false)) {
+                task.run();
+            }
+        });
+        assertEquals(List.of(false, true, false), List.of(ids.has(1), ids.has(2), ids.has(3)));
     }
 
     @Test
