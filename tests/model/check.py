@@ -28,7 +28,7 @@ MODELS = os.path.join(ROOT, "docs", "model")
 #: A complete search of the same model ends in the same way, so it is made once for each model, settings and checker.
 SEARCHED = Marks("model")
 
-# HOLDS: no error in a search that saw every state. BROKEN: an assertion fails.
+# HOLDS: no error in a search that saw every state. BROKEN: an assertion fails, which with REACH shows that a path is possible.
 HOLDS, BROKEN = "holds", "broken"
 
 # model, settings, what is expected, what it shows
@@ -78,6 +78,46 @@ CHECKS = [
     ("single-sequence", "FENCES_STAY=1", BROKEN, "with permanent fences only"),
     ("single-sequence", "RECHECK=1", BROKEN, "with the snapshot recheck only"),
     ("single-sequence", "FENCES_STAY=1 RECHECK=1 REPLICAS=2", HOLDS, "with both fixes"),
+    ("failsafe", "RECORDS=3", HOLDS, "2 leaders, 3 records, 2 new checkpoints"),
+    ("failsafe", "LEADERS=3 IDS=2", HOLDS, "3 leaders, 2 records, 1 new checkpoint"),
+    ("failsafe", "BACKUP=1 IDS=2", HOLDS, "the daemon is restored from a backup"),
+    ("failsafe", "MARK_FIRST=0 ONLY=NEWEST", BROKEN, "a successor lists before it writes its marker"),
+    ("failsafe", "CHECK_LAST=0 ONLY=SINGLE", BROKEN, "a leader checks for markers before it writes"),
+    ("failsafe", "MARKERS_STAY=0 ONLY=SINGLE", BROKEN, "the cleanup of an ended job deletes the markers"),
+    ("failsafe", "ARMED=0 ONLY=ENDED", BROKEN, "a successor with the option off ignores the records"),
+    ("failsafe", "CLOSE=0 LEADERS=3 RECORDS=1 IDS=2 ONLY=LINEAGE", BROKEN, "the third leader adopts a late record of the first"),
+    ("failsafe", "RESERVE=0 ONLY=UNIQUE", BROKEN, "a leader counts beyond its block without a record"),
+    ("failsafe", "RESERVE=2 ONLY=UNIQUE", BROKEN, "the daemon's counter ignores the reservations in records"),
+    ("failsafe", "RESULT=0 ONLY=ENDED", BROKEN, "a cancellation is confirmed without a record"),
+    ("failsafe", "KEEP=0 ONLY=LISTED", BROKEN, "the checkpoint of an unanswered commit is subsumed"),
+    ("failsafe", "KEEP=2 ONLY=LISTED", BROKEN, "the response to a later request releases that checkpoint"),
+    ("failsafe", "IN_DOUBT=0 ONLY=INTACT", BROKEN, "a leader that finds a marker deletes its checkpoint"),
+    ("failsafe", "IN_DOUBT=2 ONLY=INTACT", BROKEN, "the daemon's refusal deletes a checkpoint that has a record"),
+    ("failsafe", "DELETE_LAST=0 ONLY=NEWEST", BROKEN, "a record is deleted before the marker check of the next"),
+    ("failsafe", "DELETE_LAST=2 ONLY=NEWEST", BROKEN, "records are deleted before the report is acknowledged"),
+    ("failsafe", "DELETE_LAST=3 LEADERS=3 RECORDS=1 IDS=2 ONLY=NEWEST", BROKEN, "records are deleted before the adoption is acknowledged"),
+    ("failsafe", "FRESH=0 ONLY=NEWEST", BROKEN, "a late attempt truncates the record of its retry"),
+    ("failsafe", "PARTIAL=0 ONLY=NEWEST", BROKEN, "a partial record hides the complete one before it"),
+    ("failsafe", "PARTIAL=2 ONLY=NEWEST", BROKEN, "a read error is mistaken for a partial record"),
+    ("failsafe", "REJOIN=0 LEADERS=3 RECORDS=1 IDS=2 ONLY=SINGLE", BROKEN, "an expired leader continues after its successor has expired too"),
+    ("failsafe", "SWEEP=0 ONLY=INTACT", BROKEN, "a sweep deletes a checkpoint that only a record references"),
+    ("failsafe", "BACKUP=1 IDS=2 FORGET=0 ONLY=SINGLE", BROKEN, "a replaced leader continues because the backup shows its grant"),
+    ("failsafe", "BACKUP=1 IDS=2 RECORDS=1 FORGET=2 ONLY=SINGLE", BROKEN, "the backup is older than the flag, so no marker is written"),
+    ("failsafe", "BACKUP=1 IDS=2 RECORDS=1 TOKENS_GROW=0 ONLY=SINGLE", BROKEN, "assumption: a restore does not repeat fencing tokens"),
+    ("failsafe", "CONSISTENT=0 ONLY=SINGLE", BROKEN, "assumption: a listing shows every completed write"),
+    ("failsafe", "REACH=RETURN IDS=4", BROKEN, "reachable: checkpoints beyond the block, an expired session, a normal commit"),
+    ("failsafe", "REACH=OVERTAKEN", BROKEN, "reachable: a commit is applied after a newer record"),
+    ("failsafe", "REACH=ADOPTED RECORDS=3", BROKEN, "reachable: adoption despite a partial record and a concurrent deletion"),
+    ("failsafe", "REACH=CANCELLED", BROKEN, "reachable: a successor with the option off adopts a cancellation"),
+    ("failsafe", "REACH=IGNORED LEADERS=3 RECORDS=1", BROKEN, "reachable: the third leader ignores a late record"),
+    ("failsafe", "REACH=RESTORED BACKUP=1", BROKEN, "reachable: a record replaces the backup's deleted checkpoint"),
+    ("failsafe-lease", "", HOLDS, "a leader without a session, and two successors"),
+    ("failsafe-lease", "FROM_SEND=0", BROKEN, "the leader measures its lease from the response"),
+    ("failsafe-lease", "FROM_ACK=0", BROKEN, "a successor measures its wait from the request"),
+    ("failsafe-lease", "PROOF=0", BROKEN, "the death of the second leader skips the wait for the first"),
+    ("failsafe-lease", "WAIT_FIRST=0", BROKEN, "the second leader commits its adoption before it waits, and dies"),
+    ("failsafe-lease", "REACH=WAITED", BROKEN, "reachable: a takeover from a leader that has extended its lease"),
+    ("failsafe-lease", "REACH=IMMEDIATE", BROKEN, "reachable: no wait after a proven death"),
 ]
 
 # --large.
@@ -92,7 +132,14 @@ LARGE = [
     ("settle", "LIVES=5 EPOCHS=6 SLOTS=5 APPENDS=3", HOLDS, "five consecutive processes"),
     ("lease", "END=11 RENEWALS=3", HOLDS, "more time and more renewals"),
     ("single-sequence", "FENCES_STAY=1 RECHECK=1", HOLDS, "the rejected design with both fixes, 3 replicas"),
+    ("failsafe", "RECORDS=3 IDS=4", HOLDS, "2 leaders, 3 records, 3 new checkpoints"),
+    ("failsafe", "LEADERS=3", HOLDS, "3 leaders, 2 records, 2 new checkpoints"),
+    ("failsafe", "BACKUP=1", HOLDS, "a restore, 2 leaders, 2 new checkpoints"),
+    ("failsafe", "BACKUP=1 LEADERS=3 IDS=2", HOLDS, "a restore, 3 leaders"),
 ]
+
+#: The searches of these models in CHECKS take less time than an optimizing compilation, and need no large hash table.
+SHORT = {"failsafe", "failsafe-lease"}
 
 MEMORY_MB, LARGE_MEMORY_MB = 1800, 6000
 TIMEOUT_S, LARGE_TIMEOUT_S = 240, 3600
@@ -165,12 +212,13 @@ def check(row, large, again):
 def search(outcome, large):
     settings = ["-D" + item for item in outcome.settings.split()]
     memory = LARGE_MEMORY_MB if large else MEMORY_MB
+    is_short = outcome.model in SHORT and not large
     with tempfile.TemporaryDirectory(prefix="holdfast-model-") as folder:
         # The large ones keep a hash of each state instead of the state (hash compaction).
         steps = [["spin", *settings, "-a", os.path.join(MODELS, outcome.model + ".pml")],
-                 ["gcc", "-O2", "-w", "-DSAFETY", f"-DMEMLIM={memory}", *(["-DHC4"] if large else []),
+                 ["gcc", "-O0" if is_short else "-O2", "-w", "-DSAFETY", f"-DMEMLIM={memory}", *(["-DHC4"] if large else []),
                   "-o", "pan", "pan.c"],
-                 ["./pan", f"-m{DEPTH_MAX}", "-E"]]
+                 ["./pan", f"-m{DEPTH_MAX}", "-E", *(["-w20"] if is_short else [])]]
         start = time.monotonic()
         try:
             for step in steps:
