@@ -3,6 +3,7 @@
 #include "backends/hdfs/hdfs_op.h"
 
 #include "base/memory.h"
+#include "base/text.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -51,13 +52,18 @@ static bool entry_read(const struct hf_hdfs_op *op, const char *folder, const js
     const char *type = json_string_value(json_object_get(entry, "type"));
     json_int_t size = json_integer_value(json_object_get(entry, "length"));
     json_int_t modified = json_integer_value(json_object_get(entry, "modificationTime"));
+    struct hf_blob *blob = &op->hdfs->base;
 
-    if (suffix == NULL || type == NULL || strlen(suffix) > HF_BLOB_PATH_MAX)
+    if (suffix == NULL || type == NULL || strchr(suffix, '/') != NULL)
         return false;
     snprintf(out->name, FULL_NAME_SIZE, "%s%s", folder, suffix);
-    if (!hf_blob_takes_name(&op->hdfs->base, out->name) || strchr(suffix, '/') != NULL ||
-        strcmp(out->name, TEMP_FOLDER) == 0)
+    if (strcmp(out->name, TEMP_FOLDER) == 0)
         return false;
+    if (strlen(suffix) > HF_BLOB_PATH_MAX || !hf_blob_takes_name(blob, out->name)) {
+        if (suffix[0] != '\0') /* otherwise the listed path is a file */
+            hf_text_copy(blob->omitted, sizeof blob->omitted, out->name);
+        return false;
+    }
     if (strcmp(type, "DIRECTORY") == 0)
         snprintf(out->name, FULL_NAME_SIZE, "%s%s/", folder, suffix);
     out->size = size > 0 ? (uint64_t)size : 0;

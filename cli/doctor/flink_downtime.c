@@ -255,6 +255,17 @@ static void by_probe(struct estimate *e, struct range fallback, const char *caus
 {
     const struct hf_doctor_probes *probes = &e->d->probes;
 
+    if (probes->unreachable == 0 &&
+        is_one_of(hf_flink_conf_get(e->conf, NAMES("security.ssl.internal.enabled")),
+                  NAMES("true"))) {
+        set_range(e, (struct range){PROBED_MS, fallback.max});
+        append(e,
+               "about %s if the daemon can probe the JobManager's RPC port without a sidecar proxy "
+               "(not checked, "
+               "because of security.ssl.internal.enabled), otherwise %s (%s).",
+               seconds(PROBED_MS).text, span(fallback).text, cause);
+        return;
+    }
     if (probes->reachable > 0 && probes->unreachable == 0) {
         set_range(e, exactly(PROBED_MS));
         append(e, "about %s, because the daemon can probe all connected JobManagers.",

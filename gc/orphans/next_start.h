@@ -17,6 +17,7 @@ enum hf_start_mode {
 struct hf_start {
     enum hf_start_mode mode;
     bool has_other_ha;  /* it sets an HA type other than Flink's Kubernetes HA */
+    bool has_no_ha;     /* that type is "none" */
     bool has_savepoint; /* it names the state to start from */
     char job[33];       /* its fixed job ID, or "" */
     unsigned flink;     /* 120 for Flink 1.20; 0: unknown */

@@ -14,7 +14,7 @@
 #include <string.h>
 
 /* A larger job result exists, but its content is not checked. */
-enum { RESULT_BYTES_MAX = 1024 * 1024, URI_SIZE = HF_GC_FILES_PATH_MAX };
+enum { RESULT_BYTES_MAX = 16 * 1024 * 1024, URI_SIZE = HF_GC_FILES_PATH_MAX };
 
 /* ----------------------------------------------------------------------- what pointers name */
 
@@ -189,6 +189,11 @@ static enum hf_status result_visit(void *arg, const struct hf_gc_entry *entry)
     } else if (status != HF_NOT_FOUND) {
         hf_evidence_fail(r->evidence, HF_EV_DOMAIN_RESULTS, uri, "%s", err.text);
     }
+    /* Flink parses only dirty results, and does not start if one is corrupt. */
+    if (status == HF_TOO_LARGE && row.dirty)
+        hf_evidence_fail(r->evidence, HF_EV_DOMAIN_RESULTS, uri,
+                         "it is larger than %d MiB (limit RESULT_BYTES_MAX)",
+                         RESULT_BYTES_MAX >> 20);
     json_decref(text);
     return HF_OK;
 }

@@ -753,6 +753,7 @@ static const struct hf_access_ops file_system_access_ops = {
 
 static const struct hf_gc_files_ops file_system_ops = {
     .list = hf_object_files_list,
+    .take_omitted = object_take_omitted,
     .stat = hf_object_files_stat,
     .stat_many = hf_object_files_stat_many,
     .each = hf_concurrent_each,

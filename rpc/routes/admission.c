@@ -52,7 +52,13 @@ static void scan_done(struct hf_admission_query *query, const struct hf_admissio
 
     hf_json_begin();
     if (result->error.status == HF_OK && finding->effect == HF_START_UNAFFECTED) {
-        respond(call, false, NULL);
+        const struct hf_start *start = &query->subject.starts[0];
+        respond(call, false,
+                start->has_other_ha && !start->has_no_ha
+                    ? "Holdfast has not checked whether an earlier cluster left HA metadata in "
+                      "this workload's HA service, because the webhook reads only Kubernetes HA. "
+                      "See: holdfast orphans list"
+                    : NULL);
         return;
     }
     if (finding->job_count > 1)

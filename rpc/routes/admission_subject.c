@@ -1,5 +1,6 @@
 #include "rpc/routes/admission_subject.h"
 
+#include "base/text.h"
 #include "rpc/routes/admission_pod.h"
 
 #include <ctype.h>
@@ -76,11 +77,12 @@ static unsigned version_of(const char *text)
 static struct hf_start start_of_spec(const json_t *spec)
 {
     const json_t *settings = json_object_get(spec, "flinkConfiguration");
-    const char *type = text_at(settings, "high-availability.type");
+    const char *type = hf_text_or(text_at(settings, "high-availability.type"),
+                                  text_at(settings, "high-availability"));
     struct hf_start start = {
         .mode = HF_START_OPERATOR_SESSION,
-        .has_other_ha =
-            is_other_ha(type[0] != '\0' ? type : text_at(settings, "high-availability")),
+        .has_other_ha = is_other_ha(type),
+        .has_no_ha = strcasecmp(type, "none") == 0,
         .has_savepoint = text_at(spec, "job.initialSavepointPath")[0] != '\0',
         .flink = version_of(text_at(spec, "flinkVersion")),
     };
@@ -131,6 +133,7 @@ static bool workload_add(struct hf_admission_subject *out, const char *name, con
         return false;
     struct hf_start start = {.mode = HF_START_WORKLOAD,
                              .has_other_ha = is_other_ha(s.ha_type.value),
+                             .has_no_ha = strcasecmp(s.ha_type.value, "none") == 0,
                              .has_savepoint = s.has_savepoint};
     job_set(&start, s.job.value);
     if (strcmp(text_at(object, "metadata.labels.type"), "flink-native-kubernetes") == 0)

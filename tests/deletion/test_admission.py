@@ -77,6 +77,9 @@ class Admission(Scenario):
                 ("warned", "another HA service", resource({"high-availability.type": "zookeeper"})),
                 ("warned", "another HA service", resource({"high-availability.type": PLUGIN, **FIXED}, {})),
                 ("admitted", "", resource(name="billing")),
+                ("warned", "has not checked", resource({"high-availability.type": "zookeeper"}, name="billing")),
+                ("warned", "has not checked", resource({"high-availability.type": PLUGIN}, name="billing")),
+                ("admitted", "", resource({"high-availability.type": "NONE"}, name="billing")),
                 ("refused", revived, deployment()),
                 ("warned", "another HA service", deployment("-Dhigh-availability.type=zookeeper")),
                 ("admitted", "", deployment(component="taskmanager")),
@@ -84,6 +87,11 @@ class Admission(Scenario):
             self.expect(outcome, text, submitted)
         self.expect("admitted", "", resource(), "UPDATE")
         self.expect("admitted", "", resource(), "CREATE", "not-scanned")
+
+    def test_a_large_job_result_is_parsed_or_reported(self):
+        for mib, reason in ((2, "corrupt result"), (17, "RESULT_BYTES_MAX")):
+            self.storage.write(f"{self.storage.ha_directory}/job-result-store/orders/{JOB_A}_DIRTY.json", b"x" * (mib << 20))
+            self.assertIn(reason, self.attempt("orphans", "explain", "orders", *self.kubernetes.options, "-o", "json").output)
 
     def test_a_workload_is_judged_by_its_effective_settings(self):
         self.confirm()

@@ -36,6 +36,14 @@ class Survey(Scenario):
             self.assertEqual((jobs[JOB_A]["state"], jobs[JOB_B]["name"], jobs[JOB_B]["application"].split("/")[-1]), ("ended", "orders", "orders"))
             self.assertIn(jobs[JOB_B]["state"], ("running", "suspended"))
 
+    def test_usage_reports_a_name_that_the_listing_omits(self):
+        for storage in ("in_bucket", "in_hdfs"):
+            self.sandbox.reset({}, **{storage: True})
+            self.old_job()
+            self.storage.write(f"{self.cp1}/{'/'.join(['n' * 220] * 4)}/{'m' * 200}", b"x")
+            done = self.attempt("usage", self.uri(self.storage.root))
+            self.check(done.code == 8 and "not counted" in done.output, storage)
+
     def test_a_recent_job_with_the_same_id_keeps_what_it_claimed(self):
         claimer = self.checkpoint(f"{self.cp2}/{FIXED_ID}", 2, [self.old_job(FIXED_ID)])
         self.retain()

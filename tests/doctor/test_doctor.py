@@ -546,8 +546,8 @@ class Daemons(DoctorTest):
 
     def test_probes_decide_the_downtime_after_a_crash(self):
         flink = self.work / "config.yaml"
-        flink.write_text(HOLDFAST, "utf-8")
-        for reachable, unreachable, expected in ((2, 0, (100, 100)), (0, 2, (300, 10000)), (0, 0, (100, 10000))):
+        for reachable, unreachable, has_ssl, expected in ((2, 0, False, (100, 100)), (0, 2, False, (300, 10000)), (0, 0, False, (100, 10000)), (2, 0, True, (100, 10000))):
+            flink.write_text(f"{HOLDFAST}\nsecurity.ssl.internal.enabled: {has_ssl}\n", "utf-8")
             with self.fake(probes={"reachable": reachable, "unreachable": unreachable}) as daemon:
                 found = self.doctor("--only", "daemon.probes,flink.downtime", "--endpoint", daemon.url, "--flink-conf", flink,
                                     "--config", self.config(session_close__grace="10s"))
