@@ -361,6 +361,17 @@ static void fields_take(struct hf_http_request *request, const char *line, size_
     }
 }
 
+/* MinIO closes the connection after it has rejected a request with a body, and does not announce that.
+ * The next write on that connection would have an unknown outcome. */
+static void connection_check(const struct hf_transfer *t, const char *line, size_t size)
+{
+    static const char minio[] = "Server: MinIO";
+
+    if (t->request->code >= 400 && t->request->body.size > 0 && size >= sizeof minio - 1 &&
+        strncasecmp(line, minio, sizeof minio - 1) == 0)
+        curl_easy_setopt(t->easy, CURLOPT_FORBID_REUSE, 1L);
+}
+
 /* One line of the response's header, with its line end. Returning 0 ends the transfer. */
 static size_t transfer_header_cb(char *line, size_t one, size_t size, void *arg)
 {
@@ -387,6 +398,7 @@ static size_t transfer_header_cb(char *line, size_t one, size_t size, void *arg)
         fields_clear(request);
     } else if (text_size > 0) {
         fields_take(request, line, text_size);
+        connection_check(t, line, text_size);
     } else if (request->code >= 200) {
         t->head_is_whole = true;
         if (request->on_head != NULL)

@@ -7,7 +7,7 @@
 
 /* The series run concurrently, on the connections that the probe's race has opened. */
 enum { SERIES = 8, PAIRS = 64 };
-/* MinIO closes a connection after a rejected put without notice, so the next put on it can fail. A
+/* A server may close a connection after a rejected put without notice, so the next put on it can fail. A
  * series ends after this many failed pairs in a row, and leaves its share to the others. */
 enum { FAILURES_MAX = 4 };
 

@@ -49,10 +49,21 @@ static const struct contract_instance s3 = {
     .keeps = true,
 };
 
-#define CONTRACT_CASE(instance, name)             \
-    HF_TEST(blob_##instance, name)                \
-    {                                             \
-        contract_run(&instance, contract_##name); \
+/* A server that flushes each object to several drives needs minutes to create 10,000 of them. */
+static const struct contract_instance *instance_get(void)
+{
+    static struct contract_instance instance;
+
+    instance = s3;
+    if (getenv("HF_TEST_S3_IS_SLOW") != NULL)
+        instance.guard_ms = 10 * 60 * 1000;
+    return &instance;
+}
+
+#define CONTRACT_CASE(instance, name)                  \
+    HF_TEST(blob_##instance, name)                     \
+    {                                                  \
+        contract_run(instance_get(), contract_##name); \
     }
 
 CONTRACT_BLOB_CASES(CONTRACT_CASE, s3)

@@ -53,7 +53,7 @@ def s3_server(work):
 def minio_server(work):
     server = Minio(work)
     try:
-        yield server.start().environment()
+        yield {**server.start().environment(), "HF_TEST_S3_IS_SLOW": "1"}
     finally:
         server.stop()
 
