@@ -75,6 +75,13 @@ static bool has_daemon(const struct hf_cli *cli)
     return cli->endpoints_are_given || hf_installation_options(cli)->holdfast;
 }
 
+/* `orphans clean` deletes the daemon's clusters only with a typed --holdfast. */
+static bool may_imply_daemon(const struct hf_cli *cli)
+{
+    return has_daemon(cli) && takes(cli, "holdfast") &&
+           !(cli->command->context_sources == HF_SOURCES_OF_ORPHANS && cli->command->changes);
+}
+
 /* The directory that the options or the first argument select, or NULL. */
 static const char *directory_of(const struct hf_cli *cli)
 {
@@ -135,7 +142,7 @@ static void take_for_cluster(struct hf_cli *cli)
 
     if (!saved->kubernetes && saved->zookeeper == NULL)
         return;
-    if (!has_daemon(cli) || !takes(cli, "holdfast") ||
+    if (!may_imply_daemon(cli) ||
         hf_cli_get_cluster(cli, cli->args[0], &cluster, &ignored) == HF_NOT_FOUND)
         hf_installation_add(cli, stock_kinds(cli), &cli->opt);
     else
@@ -160,7 +167,7 @@ static void take_for_all_clusters(struct hf_cli *cli)
         return;
     if (is_orphans || !has_daemon(cli))
         hf_installation_add(cli, stock_kinds(cli), &cli->opt);
-    cli->opt.holdfast = is_orphans && takes(cli, "holdfast") && has_daemon(cli);
+    cli->opt.holdfast = is_orphans && may_imply_daemon(cli);
     warn_if_unread(cli, saved->kubernetes && !cli->opt.kubernetes, "kubernetes");
     warn_if_unread(cli, saved->zookeeper != NULL && cli->opt.zookeeper == NULL, "zookeeper");
 }

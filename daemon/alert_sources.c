@@ -13,6 +13,7 @@
 #include "base/memory.h"
 #include "base/text.h"
 #include "backends/common/blob_meter.h"
+#include "base/yarn.h"
 #include "daemon/candidate.h"
 #include "daemon/capacity.h"
 #include "daemon/gc/collector.h"
@@ -236,6 +237,7 @@ static bool histories_step(struct hf_alert_sources *s)
 
     if (!hf_events_cluster_next(ks, &s->at))
         return false;
+    hf_scanner_note_cluster(s->in.scanner, ks, s->at.path);
     size_t count = hf_flapping_count(ks, s->at.path, hf_clock_wall_ms() - c->alerts_window);
     if (count > c->alerts_jobmanager_changes)
         hf_alerts_set(s->in.alerts, true, HF_ALERT_JOBMANAGER_FLAPPING,
@@ -381,8 +383,9 @@ static void leftover_add(struct leftovers *list, size_t *count, json_t *cluster)
     size_t used = strlen(l->names);
     snprintf(l->names + used, sizeof l->names - used, "%s%s", used > 0 ? ", " : "", name);
     l->count++;
-    l->harmful += strcmp(verdict, "leftover-would-revive") == 0 ||
-                  strcmp(verdict, "leftover-would-override") == 0;
+    /* YARN gives each submission a new ID. */
+    l->harmful += !hf_yarn_is_cluster(name) && (strcmp(verdict, "leftover-would-revive") == 0 ||
+                                                strcmp(verdict, "leftover-would-override") == 0);
 }
 
 /* Only from a complete and fresh look: a missing cluster would else clear its alert. */

@@ -1906,6 +1906,7 @@ paths:
                         id: {type: string}
                         name: {type: string, nullable: true}
                         name_unread: {type: boolean}
+                        yarn: {type: object, description: The YARN application of the cluster.}
                         state: {type: string}
                         health: {type: string, enum: [critical, warning, not checked, healthy, inactive]}
                         health_reason: {type: string, nullable: true}
@@ -2017,6 +2018,7 @@ paths:
                         ended_at: {type: integer, nullable: true}
                         started_empty: {type: boolean, nullable: true}
                         unused_state: {type: object, nullable: true}
+                        yarn: {type: object, description: The YARN application of the cluster.}
                         last_checkpoint: {type: object, nullable: true, required: [id, path, time], properties: {id: {type: integer}, path: {type: string, nullable: true}, time: {type: integer, nullable: true}}}
                         last_savepoint: {type: object, nullable: true, required: [id, path, time], properties: {id: {type: integer}, path: {type: string, nullable: true}, time: {type: integer, nullable: true}}}
                       additionalProperties: true
@@ -3133,6 +3135,8 @@ paths:
                   observed: {type: boolean}
                   keep_ms: {type: integer}
                   standby_ended_ms: {type: integer, description: When the last session ended that did not lead. 0 if none is recorded.}
+                  elected_ms: {type: integer, description: When the last leader was elected. 0 if that is not recorded.}
+                  yarn: {type: object, description: The YARN application of the cluster.}
                 additionalProperties: true
         default:
           description: An error. The status field identifies the cause.
@@ -3211,6 +3215,8 @@ paths:
                   observed: {type: boolean}
                   keep_ms: {type: integer}
                   standby_ended_ms: {type: integer, description: When the last session ended that did not lead. 0 if none is recorded.}
+                  elected_ms: {type: integer, description: When the last leader was elected. 0 if that is not recorded.}
+                  yarn: {type: object, description: The YARN application of the cluster.}
                 additionalProperties: true
         default:
           description: An error. The status field identifies the cause.

@@ -148,6 +148,8 @@ void hf_runs_begin(struct hf_run_edit *edit, const char *job, enum hf_run_source
 /* The run becomes the successor of the cluster's last run with this name. Only the first name
  * counts, and "" is ignored. */
 void hf_runs_name(struct hf_run_edit *edit, const char *name);
+/* Makes the run the successor of `before`. */
+void hf_runs_follow(struct hf_job_run *run, const struct hf_job_run *before);
 /* The run starts from state. `path` is empty if it is unknown. */
 void hf_runs_restored(struct hf_run_edit *edit, struct hf_bytes path);
 /* An empty path is derived from that of another checkpoint of the run, if there is one. */

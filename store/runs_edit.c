@@ -32,7 +32,7 @@ static bool had_state(const struct hf_job_run *run)
 /* -------------------------------------------------------------------------- predecessors */
 
 /* The operator starts a job without state only if its resource requests that. */
-static void predecessor_take(struct hf_job_run *run, const struct hf_job_run *before)
+void hf_runs_follow(struct hf_job_run *run, const struct hf_job_run *before)
 {
     struct hf_bytes left = hf_runs_state_left(before);
     bool has_failed = before->status == HF_RUN_FAILED;
@@ -80,7 +80,7 @@ void hf_runs_name(struct hf_run_edit *edit, const char *name)
         hf_runs_newest(edit->ks, edit->cluster_path, job, &before) &&
         hf_bytes_equal(before.name, run->name) &&
         (before.status != HF_RUN_OPEN || (edit->exists != NULL && !edit->exists(edit, job))))
-        predecessor_take(run, &before);
+        hf_runs_follow(run, &before);
 }
 
 /* ------------------------------------------------------------------------------ restores */
@@ -385,5 +385,5 @@ void hf_runs_begin(struct hf_run_edit *edit, const char *job, enum hf_run_source
     /* The start time orders the runs of a job, and clocks can go back. */
     if (run->started_ms <= before.started_ms)
         run->started_ms = before.started_ms + 1;
-    predecessor_take(run, &before);
+    hf_runs_follow(run, &before);
 }

@@ -72,6 +72,7 @@ SUPPLIES = {supply.name: supply for supply in (
     Supply("flink-gcs-1.20", "Flink's file system for gs://", [partial(maven.gcs_plugin, maven.FLINK_LINES["1.20"])]),
     Supply("flink-azure-2.3", "Flink's file system for wasb://", [partial(maven.azure_plugin, maven.FLINK_LINES["2.3"])]),
     Supply("flink-home", "Flink's distribution, with its scripts", [flink_home.original], ("java", "venv")),
+    Supply("flink-home-2", "the same for Flink 2", [partial(flink_home.original, flink_home.FLINK_2)], ("java", "venv")),
     Supply("java-11", "the JDK for Flink 1.13; requires micromamba", [programs.java_11], ()),
     Supply("minio", "an S3 server with pools of drives; requires micromamba", [programs.minio], ()),
     Supply("junit", "runs Java tests", [probes.junit]),
@@ -80,6 +81,7 @@ SUPPLIES = {supply.name: supply for supply in (
     Supply("kafka", "a Kafka broker, Flink's connector, and jobs that use it", [kafka.broker_jar, kafka.jobs_jar], ("java", "venv")),
     Supply("hadoop", "an HDFS", [maven.hadoop_lib]),
     Supply("yarn", "YARN's ResourceManager", [maven.yarn_lib]),
+    Supply("yarn-nodes", "a whole YARN, and its clients", [maven.yarn_nodes_lib]),
     Supply("kdc", "a Kerberos KDC", [maven.kdc_lib]),
     Supply("fips", "a FIPS provider for the plugin's TLS", [partial(maven.fips_jar, name) for name in maven.FIPS_JARS]),
     *(Supply(f"suite-{name}", f"the tests of {name} that use ZooKeeper", [partial(maven.suite_lib, name), probes.junit])

@@ -94,18 +94,13 @@ static enum hf_status get(struct call *c, const char *server, const char *suffix
 /* An application that ends between the two requests is in both responses, and the second counts. */
 static enum hf_status ask(struct call *c, const char *server, const char *id, struct hf_error *err)
 {
-    char one[128];
+    char ended[128] = "?states=FINISHED,FAILED,KILLED&applicationTypes=Apache%20Flink";
 
-    if (id != NULL) {
-        snprintf(one, sizeof one, "/%s", id);
-        return get(c, server, one, err);
-    }
+    if (id != NULL)
+        snprintf(ended, sizeof ended, "/%s", id);
     enum hf_status status =
         get(c, server, "?states=NEW,NEW_SAVING,SUBMITTED,ACCEPTED,RUNNING", err);
-    return status == HF_OK
-               ? get(c, server, "?states=FINISHED,FAILED,KILLED&applicationTypes=Apache%20Flink",
-                     err)
-               : status;
+    return status == HF_OK ? get(c, server, ended, err) : status;
 }
 
 /* A standby responds with a redirect, so only the active ResourceManager succeeds. */

@@ -8,8 +8,8 @@
 #include <jansson.h>
 
 /* Sets *out to an object with {"name", "state", "finishedTime", ...} for each application ID. It has all
- * applications that have not ended, and the ended ones of Flink's type; with `id`, only that one. An
- * application that the ResourceManager does not know is absent. Makes at most two requests to the active
+ * applications that have not ended, and the ended ones of Flink's type, or with `id` only that one. An
+ * application that the ResourceManager does not know is absent. Makes two requests to the active
  * ResourceManager.
  *
  * HF_NOT_FOUND: Hadoop's configuration names no ResourceManager. */

@@ -30,6 +30,8 @@ static struct hf_survey_known_job *known_jobs(json_t *jobs, json_t *runs, size_t
         hf_survey_known_job_set_state(&known[i], hf_cli_text(job, "state", "unknown"),
                                       json_is_string(json_object_get(job, "holder")) ||
                                           strcmp(hf_cli_text(job, "ha", ""), "observed") == 0);
+        known[i].is_abandoned = hf_json_int(json_object_get(job, "yarn"), "ended_ms") != 0 &&
+                                strcmp(hf_cli_text(job, "ha", ""), "observed") != 0;
     }
     return known;
 }

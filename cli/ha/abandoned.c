@@ -3,11 +3,11 @@
 #include "cli/ha/abandoned.h"
 
 #include "base/mutant.h"
+#include "base/yarn.h"
 #include "cli/common/client.h"
 #include "cli/common/job_names.h"
 #include "cli/common/names.h"
 #include "cli/common/output.h"
-#include "gc/orphans/cluster_path.h"
 #include "loop/clock.h"
 
 #include <string.h>
@@ -116,11 +116,13 @@ static void plan_add(struct hf_cli *cli, struct hf_evidence *evidence, const jso
     const char *holder = hf_cli_text(plan, "session", NULL);
     const json_t *jobs = json_object_get(plan, "jobs");
     char version[64];
+    const uint64_t idle_ms = holder == NULL ? idle_since(cli, path, plan) : 0;
     const struct hf_ev_object object = {
         .role = HF_EV_ROLE_CLUSTER,
         .name = path,
         .version = version,
-        .modified_ms = holder == NULL ? idle_since(cli, path, plan) : 0};
+        .created_ms = idle_ms != 0 ? (uint64_t)hf_json_int(plan, "elected_ms") : 0,
+        .modified_ms = idle_ms};
     const struct hf_ev_leader leader = {
         .session = holder, .holder = "the leadership", .ephemeral = true};
     json_t *each;
@@ -258,7 +260,7 @@ static void place_decide(const struct hf_abandoned_scan *scan, const json_t *clu
         evidence->cluster.place = HF_EV_ON_KUBERNETES;
     else if (scan->cli->opt.standalone && scan->cli->opt.holdfast)
         evidence->cluster.place = HF_EV_STANDALONE;
-    else if (!hf_cluster_path_is_yarn(evidence->cluster.id))
+    else if (!hf_yarn_is_cluster(evidence->cluster.id))
         hf_evidence_fail(evidence, HF_EV_DOMAIN_WORKLOADS, "no owner is known",
                          "if nothing restarts its JobManagers, use --holdfast --standalone");
     if (has_owner && scan->stock->kube == NULL)
@@ -341,6 +343,7 @@ enum hf_status hf_abandoned_open(struct hf_abandoned_scan *scan, struct hf_cli *
                                                  .config = stock->settings.config,
                                                  .standalone = cli->opt.standalone,
                                                  .are_named = stock->settings.are_named,
+                                                 .look_only = stock->settings.look_only,
                                                  .namespace_ = stock->settings.namespace_,
                                                  .state_dir = scan->state_dir,
                                                  .min_age_ms = stock->settings.min_age_ms,

@@ -1,6 +1,7 @@
-/* cli/ha/abandoned.h: gathers evidence about the daemon's own clusters, for `orphans list` and
- * `orphans explain`. The verdicts are those of gc/orphans/verdict.h. Only `holdfast clusters delete`
- * deletes such a cluster: `orphans clean` and orphans.policy never see this scan. */
+/* cli/ha/abandoned.h: gathers evidence about the daemon's own clusters, for the `orphans` commands.
+ * The verdicts are those of gc/orphans/verdict.h. A cluster's only object has the path of the cluster as
+ * its name, the ID of its deletion plan at the start of its version, and its last election as its
+ * creation time. */
 #ifndef HF_CLI_HA_ABANDONED_H
 #define HF_CLI_HA_ABANDONED_H
 

@@ -5,6 +5,7 @@
 #include "cli/common/confirm.h"
 #include "cli/common/names.h"
 #include "cli/common/output.h"
+#include "cli/ha/abandoned_clean.h"
 #include "cli/ha/ha_migration.h"
 #include "cli/ha/orphans_batch_output.h"
 #include "cli/ha/orphans_command.h"
@@ -161,6 +162,8 @@ static int clean_anew(struct hf_orphans_command *c, const char *name, bool is_un
                              "Nothing was changed");
     if (c->cli->output != HF_CLI_JSON)
         hf_cli_explain(c->cli->out, c->orphans, index);
+    if (c->orphans->is_yarn_unchecked && !c->orphans->verdicts[index].orphan)
+        return hf_orphans_command_end(c, 0);
     if (!c->orphans->verdicts[index].orphan)
         return hf_cli_refuse(HF_CONFLICT, "the cluster is not orphaned (%s). Nothing was changed",
                              hf_verdict_name(c->orphans->verdicts[index].kind));
@@ -328,7 +331,8 @@ static int clean_several(struct hf_orphans_command *c)
         status = hf_orphans_command_scan(c, &err);
     if (status == HF_OK)
         status = hf_orphans_batch_plan(c->orphans, &batch, &err);
-    int code = status == HF_OK ? clean_planned(c, &batch) : hf_cli_fail(&err);
+    int code =
+        status == HF_OK ? hf_orphans_command_end(c, clean_planned(c, &batch)) : hf_cli_fail(&err);
     hf_orphans_batch_release(&batch);
     hf_buf_release(&selection.namespaces);
     return code;
@@ -340,6 +344,8 @@ static int clean_run(struct hf_cli *cli)
 {
     if (cli->arg_count == 0 && !cli->opt.all)
         return hf_cli_refuse(HF_INVALID, "too few arguments; name the clusters, or use --all");
+    if (cli->opt.holdfast)
+        return hf_orphans_command_run(cli, hf_abandoned_clean);
     return hf_orphans_command_run(cli, cli->arg_count == 1 ? clean_one : clean_several);
 }
 
@@ -351,10 +357,10 @@ const struct hf_cli_command hf_command_orphans_clean = {
         "Checkpoints and savepoints are not deleted. `holdfast undo ID` restores the "
         "HA metadata from the archive. Several clusters have one plan, one confirmation and one "
         "ID, and a cluster that is not orphaned is skipped. A dry run does not count as the first "
-        "scan. For a cluster "
-        "that uses the plugin, use `holdfast clusters delete`.",
+        "scan. With --holdfast, the orphaned clusters on the plugin move to the daemon's trash "
+        "instead, each with an ID of its own.",
     .run = clean_run,
-    .options = HF_CLI_DAEMON HF_ORPHANS_SCAN_OPTIONS "all older-than keep-files",
+    .options = HF_CLI_DAEMON HF_ORPHANS_SCAN_OPTIONS "all older-than keep-files holdfast",
     .outputs = "json",
     .changes = true,
     .needs_named_access = true,
@@ -362,9 +368,12 @@ const struct hf_cli_command hf_command_orphans_clean = {
     .has_ha_source = true,
     .context_sources = HF_SOURCES_OF_ORPHANS,
     .rules = {HF_ORPHANS_SCAN_RULES,
-              {"from", .help = "where the HA metadata is: kubernetes[:CONTEXT] (default) or "
-                               "zookeeper[:HOSTS[/ROOT]]"},
-              {"standalone", .needs = "zookeeper"},
+              {"from", .help = "where the HA metadata is: kubernetes[:CONTEXT] (default), "
+                               "zookeeper[:HOSTS[/ROOT]] or holdfast"},
+              {"holdfast", .excludes = "zookeeper keep-files storage-dir ha-folder no-rest",
+               .help = "delete the daemon's clusters on the plugin; add --kubernetes to search for "
+                       "their owners"},
+              {"standalone", .needs = "zookeeper holdfast"},
               {"all", .excludes = "CLUSTER",
                .help =
                    "delete every orphaned cluster in the namespace, or below the ZooKeeper root"},
@@ -374,7 +383,10 @@ const struct hf_cli_command hf_command_orphans_clean = {
                .help = "keep a cluster that has changed, or was seen running, within this time"}},
     .examples = {{"orphans clean flink/orders --wait", "Scan twice, ask, archive and delete"},
                  {"orphans clean --all -A --older-than 30d",
-                  "Delete all orphans that have not changed for 30 days"}},
+                  "Delete all orphans that have not changed for 30 days"},
+                 {"orphans clean --all --holdfast",
+                  "Retire all ended YARN applications on the plugin"}},
     .exits = {{4, "a cluster has no HA metadata"},
-              {5, "a cluster is not orphaned, or has changed since the scan"}},
+              {5, "a cluster is not orphaned, or has changed since the scan"},
+              {8, "YARN's ResourceManager was not checked"}},
 };

@@ -29,7 +29,7 @@ static enum hf_status command_open(struct hf_orphans_command *c, struct hf_error
     c->older_than_ms = cli->opt.older_than.value;
     s->kubernetes = (hosts == NULL && !cli->opt.holdfast) || s->kubeconfig != NULL ||
                     cli->opt.kubernetes || (cli->opt.holdfast && cli->opt.context != NULL);
-    c->scans_daemon = !cli->command->changes && hf_abandoned_is_wanted(cli);
+    c->scans_daemon = cli->command->changes ? cli->opt.holdfast : hf_abandoned_is_wanted(cli);
     s->look_only = cli->opt.dry_run;
     /* --ha-folder is the older name of --storage-dir. */
     s->storage = cli->opt.storage_dir;
@@ -42,8 +42,8 @@ static enum hf_status command_open(struct hf_orphans_command *c, struct hf_error
     s->more_roots = hf_cli_other_sources_loader(cli);
     s->skips_rest = s->file_count > 0 || cli->opt.no_rest;
     s->call_ms = 0; /* the default: a scan of all clusters has long answers */
-    c->adds_tree =
-        c->scans_daemon && hosts == NULL && cli->arg_count == 0 && hf_daemon_tree_has_clusters(cli);
+    c->adds_tree = c->scans_daemon && !cli->command->changes && hosts == NULL &&
+                   cli->arg_count == 0 && hf_daemon_tree_has_clusters(cli);
     if (c->adds_tree &&
         hf_ha_sources_set_zookeeper(cli, c->sources, HF_DAEMON_TREE, NULL, err) != HF_OK)
         return err->status;
@@ -76,6 +76,16 @@ int hf_orphans_command_run(struct hf_cli *cli, int (*run)(struct hf_orphans_comm
     hf_orphans_close(&command.daemon.orphans);
     hf_ha_sources_close(command.sources);
     return code;
+}
+
+int hf_orphans_command_end(const struct hf_orphans_command *c, int code)
+{
+    if (!c->orphans->is_yarn_unchecked || (code != 0 && code != hf_status_exit(HF_CONFLICT)))
+        return code;
+    fflush(c->cli->out);
+    return hf_cli_refuse(HF_UNAVAILABLE,
+                         "not checked: YARN's ResourceManager, so the clusters on YARN were kept. "
+                         "`holdfast orphans list` with the same source shows the cause");
 }
 
 /* ------------------------------------------------------------------------------- looking */

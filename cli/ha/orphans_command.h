@@ -31,6 +31,8 @@ struct hf_orphans_command {
 
 /* Connects, calls `run`, and returns its exit code. */
 int hf_orphans_command_run(struct hf_cli *cli, int (*run)(struct hf_orphans_command *c));
+/* The exit code of a cleanup that would otherwise end with `code`. */
+int hf_orphans_command_end(const struct hf_orphans_command *c, int code);
 /* Looks once; with --wait again until no verdict depends on time. */
 HF_MUST_USE enum hf_status hf_orphans_command_scan(struct hf_orphans_command *c,
                                                    struct hf_error *err);

@@ -9,6 +9,7 @@
 #include "cli/common/names.h"
 #include "cli/common/output.h"
 #include "cli/common/table.h"
+#include "cli/service/yarn_check.h"
 
 #include <string.h>
 
@@ -174,7 +175,7 @@ static int delete_run(struct hf_cli *cli)
     bool is_json = cli->output == HF_CLI_JSON;
     int code;
 
-    if (plan_get(cli, path, &plan, &err) != HF_OK)
+    if (plan_get(cli, path, &plan, &err) != HF_OK || hf_cli_yarn_check(cli, plan, &err) != HF_OK)
         return hf_cli_fail(&err);
     hf_cli_cluster_name(cli, cli->args[0], name);
     if (!is_json && !cli->opt.quiet)
@@ -218,14 +219,18 @@ const struct hf_cli_command hf_command_clusters_delete = {
         "the cluster must have stopped. Retained checkpoints are not deleted. `holdfast undo ID` "
         "restores the cluster until trash.keep has passed.",
     .run = delete_run,
-    .options = HF_CLI_DAEMON "namespace",
+    .options = HF_CLI_DAEMON "namespace standalone",
     .outputs = "wide json",
     .changes = true,
     .confirms = true,
+    .rules = {HF_CLI_YARN_RULE},
     .examples = {{"clusters delete flink/orders --dry-run", "Show the jobs that would be deleted"},
                  {"clusters delete flink/orders", "Delete the cluster"}},
     .exits = {{4, "the cluster is not registered, or is already deleted"},
-              {5, "a JobManager has a session, or the cluster has changed since the plan"}},
+              {5,
+               "a JobManager has a session, the YARN application has not ended, or the cluster has "
+               "changed since the plan"},
+              {8, "the end of the YARN application was not checked"}},
 };
 
 const struct hf_cli_command hf_command_jobs_delete = {
@@ -238,14 +243,17 @@ const struct hf_cli_command hf_command_jobs_delete = {
         "trash.keep has passed. Without arguments, `holdfast jobs delete` lists the jobs of a "
         "cluster named delete.",
     .run = delete_run,
-    .options = HF_CLI_DAEMON "namespace",
+    .options = HF_CLI_DAEMON "namespace standalone",
     .outputs = "wide json",
     .changes = true,
     .confirms = true,
     .word_may_be_cluster = true,
+    .rules = {HF_CLI_YARN_RULE},
     .examples = {{"jobs delete orders a28309f6", "Delete the job whose ID begins with a28309f6"}},
     .exits = {{4, "the cluster or the job does not exist"},
               {5,
-               "a JobManager has a session, the job has a result, or it has changed since the "
-               "plan"}},
+               "a JobManager has a session, the YARN application has not ended, the job has a "
+               "result, or it has changed since the "
+               "plan"},
+              {8, "the end of the YARN application was not checked"}},
 };

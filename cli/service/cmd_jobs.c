@@ -106,7 +106,7 @@ static const char *note_cell(const json_t *job, char *out)
         snprintf(out, HF_CLI_CELL_SIZE, "quarantined: %s", why);
     else if (cause != NULL)
         snprintf(out, HF_CLI_CELL_SIZE, "%s: %s", result, cause);
-    else if (is_ill)
+    else if (is_ill || strcmp(hf_cli_text(job, "state", ""), "stopped") == 0)
         return hf_cli_text(job, "health_reason", "");
     else
         return strcmp(result, "unknown") != 0 ? result : "";

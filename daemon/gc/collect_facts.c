@@ -6,6 +6,7 @@
 #include "store/claimed_discards.h"
 #include "store/clusters.h"
 #include "store/write_times.h"
+#include "store/yarn_records.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -62,6 +63,8 @@ static enum hf_gc_state state_of(struct hf_keyspace ks, const struct hf_collect_
     case HF_JOB_ENDED:
         return HF_GC_ENDED;
     case HF_JOB_NO_GRAPH:
+        if (hf_yarn_is_per_job(ks, task->cluster, task->id))
+            break;
         return task->what != HF_COLLECT_DISCARDS || job_is_known(ks, task->cluster, task->id)
                    ? HF_GC_UNKNOWN
                    : HF_GC_ENDED;

@@ -232,6 +232,29 @@ static bool name_append(const struct hf_job_cluster *cluster, const char *job, c
     return true;
 }
 
+/* The alert about an application that has ended lasts only as long as that is news. */
+static void application_report(struct hf_job_alerts *s, const struct hf_job_cluster *cluster,
+                               size_t count, const char *names, const char *more)
+{
+    const struct hf_alert_labels labels = {.path = cluster->ref.path};
+
+    if (cluster->is_yarn_news)
+        hf_alerts_set(s->alerts, true, HF_ALERT_CLUSTER_NO_LEADER, &labels,
+                      cluster->yarn == HF_YARN_FAILED ? HF_ALERT_CRITICAL : HF_ALERT_INFO,
+                      "The YARN application has ended (%s) with %zu unfinished job(s)%s%s. To "
+                      "restore a job, run `holdfast recover %s`",
+                      hf_yarn_state_name(cluster->yarn), count, names, more,
+                      hf_cluster_label(cluster->ref.path).text);
+    else if (!cluster->is_stopped)
+        hf_alerts_set(s->alerts, true, HF_ALERT_CLUSTER_NO_LEADER, &labels, HF_ALERT_CRITICAL,
+                      "The cluster has %zu unfinished job(s) and no leading JobManager%s%s. %s",
+                      count, names, more,
+                      cluster->yarn == HF_YARN_ACTIVE
+                          ? "Its YARN application has not ended; check the queue and the nodes"
+                          : "Its YARN application was not checked; see orphans.not_checked in the "
+                            "daemon's log");
+}
+
 /* An eviction or an upgrade whose new pod never starts looks like a suspension. */
 static void leader_report(struct hf_job_alerts *s, const struct hf_job_cluster *cluster,
                           size_t count, const char *names, size_t named)
@@ -241,7 +264,9 @@ static void leader_report(struct hf_job_alerts *s, const struct hf_job_cluster *
 
     if (named > 0 && named < count)
         snprintf(more, sizeof more, " and %zu more", count - named);
-    if (cluster->is_stopped)
+    if (cluster->yarn != HF_YARN_UNKNOWN)
+        application_report(s, cluster, count, names, more);
+    else if (cluster->is_stopped)
         hf_alerts_set(
             s->alerts, true, HF_ALERT_CLUSTER_NO_LEADER, &labels, HF_ALERT_INFO,
             "The JobManager has shut down in order with %zu unfinished job(s)%s%s. This "

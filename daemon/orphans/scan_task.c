@@ -7,6 +7,7 @@
 #include "base/mutant.h"
 #include "daemon/common/orphan_sources.h"
 #include "daemon/gc/root_loader.h"
+#include "daemon/orphans/yarn_clusters.h"
 #include "daemon/orphans/znode_copy.h"
 #include "loop/background.h"
 #include "loop/clock.h"
@@ -20,6 +21,7 @@ struct scan {
     struct hf_slot *slot;
     struct hf_scan_order order;
     struct hf_keyspace znodes;
+    struct hf_flink_yarn yarn;
     bool keeps_files; /* orphans.policy: quarantine */
     struct hf_scan_summary summary;
     struct hf_wire findings;
@@ -126,6 +128,7 @@ static enum hf_status scan_with(struct scan *scan, struct hf_orphans *orphans, s
 
     reads.interval_ms = config->orphans_interval;
     settings.reads = &reads;
+    settings.yarn = &scan->yarn;
     settings.znodes = scan->order.is_own_door ? &copy : NULL;
     settings.state_dir = scan->order.state_dir;
     settings.keeps_files = scan->keeps_files = strcmp(config->orphans_policy, "quarantine") == 0;
@@ -150,15 +153,20 @@ static void scan_run(struct hf_slot *slot, struct hf_wire *request, struct hf_wi
 {
     hf_auto_free struct hf_orphans *orphans = hf_calloc(1, sizeof *orphans);
     const uint64_t begin_ms = hf_clock_now_ms();
-    struct scan scan = {
-        .slot = slot, .summary.at_ms = hf_clock_wall_ms(), .findings = hf_wire_writer()};
+    struct scan scan = {.slot = slot,
+                        .yarn.config = slot->config,
+                        .summary.at_ms = hf_clock_wall_ms(),
+                        .findings = hf_wire_writer()};
     struct hf_error *err = &scan.summary.error;
 
     HF_WIRE(request, scan.order);
+    hf_yarn_clusters_answer(request, &scan.yarn, result);
     hf_znode_copy_read(request, &scan.znodes);
-    err->status = orphans != NULL && hf_wire_is_good(request)
-                      ? scan_with(&scan, orphans, err)
-                      : hf_error_set(err, HF_NO_MEMORY, "no memory for an orphan scan");
+    if (orphans == NULL || !hf_wire_is_good(request))
+        hf_error_set(err, HF_NO_MEMORY, "no memory for an orphan scan");
+    else if (scan.order.has_sources)
+        err->status = scan_with(&scan, orphans, err);
+    hf_flink_yarn_release(&scan.yarn);
     scan.summary.took_ms = hf_clock_now_ms() - begin_ms;
     HF_WIRE(result, scan.summary);
     if (err->status == HF_OK)

@@ -1,5 +1,6 @@
 /* daemon/orphans/scan_task.h: one orphan scan with its cleanup, in the task process. The request is a
- * struct hf_scan_order, followed by the znodes if it is of the daemon's own endpoint. The result is a
+ * struct hf_scan_order, followed by the clusters of yarn_clusters.h, and by the znodes if it is of the
+ * daemon's own endpoint. The result has the applications of those clusters and a
  * struct hf_scan_summary, followed after a success by the JSON of the pairs and of each cluster. */
 #ifndef HF_DAEMON_ORPHANS_SCAN_TASK_H
 #define HF_DAEMON_ORPHANS_SCAN_TASK_H
@@ -14,6 +15,7 @@ struct hf_scan_order {
     char zookeeper[HF_CONFIG_TEXT_MAX]; /* servers; "": none */
     bool is_own_door;                   /* they are this daemon */
     char door_identity[128];            /* for the daemon's endpoint; "": none is needed */
+    bool has_sources;                   /* Kubernetes or ZooKeeper, and not only YARN */
     bool cleans;                        /* the policy does, and this replica led at the start */
 };
 

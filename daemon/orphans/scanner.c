@@ -1,5 +1,5 @@
 /* A scan is due every orphans.interval, and sooner when a watch of the API server reports that an owner
- * of HA metadata was created or deleted. A scan that fails changes nothing: the last complete one
+ * of HA metadata was created or deleted, or when the leader of a cluster on YARN has changed. A scan that fails changes nothing: the last complete one
  * counts until it is too old (hf_scanner_knows). */
 #include "daemon/orphans/scanner.h"
 
@@ -11,10 +11,13 @@
 #include "daemon/common/orphan_sources.h"
 #include "daemon/common/state_dir.h"
 #include "daemon/orphans/scan_task.h"
+#include "daemon/orphans/yarn_clusters.h"
 #include "daemon/orphans/znode_copy.h"
 #include "loop/background.h"
 #include "loop/clock.h"
 #include "rpc/json.h"
+#include "store/events.h"
+#include "store/yarn_records.h"
 
 #include <string.h>
 
@@ -25,6 +28,8 @@ enum {
     KICK_MS = 2 * 1000,
     SPACING_MS = 10 * 1000,
     SPACING_TIMES = 5,
+    /* The ResourceManager reports the end of an application a little after the loss of its leader. */
+    YARN_SETTLES_MS = 30 * 1000,
     WATCHES_MAX = 64, /* namespaces; each needs a connection for every kind in `owners` */
 };
 
@@ -61,12 +66,19 @@ struct hf_scanner {
     bool is_kicked; /* a change asks for a scan */
     uint64_t kicks;
     bool leads;
+    bool has_task;
+    bool has_yarn;    /* a cluster of the daemon has had an application ID */
+    uint64_t yarn_ms; /* wall; when a scan last listed those clusters under this lead */
     /* The running scan. */
     bool is_own_door;
     bool is_deposed;     /* the lead was lost since its start */
     struct hf_wire wire; /* its request, and later its result */
     struct hf_job copying;
-    struct hf_keyspace ks; /* whose znodes `copying` writes */
+    struct hf_keyspace ks; /* whose clusters and znodes `copying` writes */
+    bool has_sources;
+    bool asks_yarn;
+    struct hf_yarn_update yarn;
+    struct hf_error outcome;
     struct hf_slices loading;
     struct scan *loaded;
     struct scan *last; /* the last complete scan; NULL: none yet */
@@ -164,6 +176,7 @@ static void scan_end(struct hf_scanner *scanner, const struct hf_error *error)
     struct scan *scan = scanner->loaded;
 
     hf_wire_release(&scanner->wire);
+    hf_yarn_update_release(&scanner->yarn);
     scanner->loaded = NULL;
     const bool is_stopped =
         !hf_run_is_current(scanner->task.run) || (scanner->is_own_door && scanner->is_deposed);
@@ -177,7 +190,7 @@ static void scan_end(struct hf_scanner *scanner, const struct hf_error *error)
         scanner->error = *error;
         hf_log_warn("orphans.not_seen", "error=%s", error->text);
     }
-    if (error->status != HF_OK) {
+    if (error->status != HF_OK || scan == NULL) {
         scan_free(scan);
         return;
     }
@@ -194,15 +207,18 @@ static void scan_end(struct hf_scanner *scanner, const struct hf_error *error)
 
 static const struct hf_error no_memory = {HF_NO_MEMORY, "no memory for the scan results"};
 
-/* Reads one cluster of the result. */
+/* Handles one cluster of the result. What YARN has reported counts even if the rest has failed. */
 static bool loading_step(struct hf_slices *slices)
 {
     struct hf_scanner *scanner = HF_CONTAINER_OF(slices, struct hf_scanner, loading);
     struct scan *scan = scanner->loaded;
     json_auto_t *cluster = NULL;
 
-    if (!hf_wire_has_more(&scanner->wire)) {
-        scan_end(scanner, hf_wire_is_good(&scanner->wire) ? &(struct hf_error){0} : &no_memory);
+    if (!scanner->is_deposed && hf_run_is_current(scanner->task.run) &&
+        hf_yarn_update_step(&scanner->yarn, scanner->service))
+        return true;
+    if (scan == NULL || !hf_wire_has_more(&scanner->wire)) {
+        scan_end(scanner, hf_wire_is_good(&scanner->wire) ? &scanner->outcome : &no_memory);
         return false;
     }
     hf_wire_json(&scanner->wire, &cluster);
@@ -226,18 +242,19 @@ static void scan_done(struct hf_run *run, struct hf_wire *result, const struct h
         scan_end(scanner, failure);
         return;
     }
+    hf_yarn_update_read(&scanner->yarn, result);
     HF_WIRE(result, summary);
     scanner->task.failures = 0;
     scanner->took_ms = summary.took_ms;
     scanner->cleaned += summary.cleaned;
     scanner->failures += summary.clean_failures;
-    scanner->loaded = summary.error.status == HF_OK ? hf_malloc(sizeof *scanner->loaded) : NULL;
-    if (scanner->loaded == NULL) {
-        scan_end(scanner, summary.error.status != HF_OK ? &summary.error : &no_memory);
-        return;
+    const bool has_findings = summary.error.status == HF_OK && scanner->has_sources;
+    scanner->loaded = has_findings ? hf_malloc(sizeof *scanner->loaded) : NULL;
+    scanner->outcome = has_findings && scanner->loaded == NULL ? no_memory : summary.error;
+    if (scanner->loaded != NULL) {
+        *scanner->loaded = (struct scan){summary, json_array(), NULL, json_array(), json_object()};
+        hf_wire_json(result, &scanner->loaded->pairs);
     }
-    *scanner->loaded = (struct scan){summary, json_array(), NULL, json_array(), json_object()};
-    hf_wire_json(result, &scanner->loaded->pairs);
     scanner->wire = hf_wire_take(result);
     hf_slices_start(&scanner->loading, scanner->loop);
 }
@@ -268,11 +285,15 @@ static const char *zookeeper_of(const struct hf_scanner *scanner)
     return scanner->leads ? scanner->door : "";
 }
 
-static void znodes_write(struct hf_job *job)
+static void request_write(struct hf_job *job)
 {
     struct hf_scanner *scanner = HF_CONTAINER_OF(job, struct hf_scanner, copying);
 
-    hf_znode_copy_write(&scanner->wire, scanner->ks);
+    hf_yarn_clusters_write(&scanner->wire,
+                           scanner->asks_yarn ? scanner->ks : (struct hf_keyspace){0},
+                           scanner->config);
+    if (scanner->is_own_door)
+        hf_znode_copy_write(&scanner->wire, scanner->ks);
 }
 
 static void request_send(struct hf_job *job)
@@ -293,18 +314,23 @@ static void scan_start(struct hf_run *run)
     const char *zookeeper = zookeeper_of(scanner);
     struct hf_scan_order order = {
         .is_own_door = zookeeper == scanner->door,
+        .has_sources = zookeeper[0] != '\0' || scanner->config->orphans_kubernetes,
         .cleans = scanner->leads && strcmp(scanner->config->orphans_policy, "report") != 0};
 
     scanner->task.due_at = run->started_at + scanner->config->orphans_interval;
     scanner->is_kicked = scanner->is_deposed = false;
     scanner->is_own_door = order.is_own_door;
-    if (zookeeper[0] == '\0' && !scanner->config->orphans_kubernetes) {
+    scanner->has_sources = order.has_sources;
+    scanner->asks_yarn = scanner->leads && scanner->has_yarn;
+    if (scanner->asks_yarn)
+        scanner->yarn_ms = hf_clock_wall_ms();
+    if (!order.has_sources && !scanner->asks_yarn) {
         hf_run_end(run);
         return;
     }
     snprintf(order.state_dir, sizeof order.state_dir, "%s",
-             hf_state_dir(scanner->config->orphans_state_dir));
-    if (order.state_dir[0] == '\0') {
+             order.has_sources ? hf_state_dir(scanner->config->orphans_state_dir) : "");
+    if (order.has_sources && order.state_dir[0] == '\0') {
         scan_end(scanner, &(struct hf_error){
                               HF_UNAVAILABLE,
                               "cannot create a temporary directory; check orphans.state-dir"});
@@ -313,11 +339,32 @@ static void scan_start(struct hf_run *run)
     snprintf(order.zookeeper, sizeof order.zookeeper, "%s", zookeeper);
     memcpy(order.door_identity, scanner->door_identity, sizeof order.door_identity);
     HF_WIRE(&scanner->wire, order);
-    scanner->copying = (struct hf_job){.run = znodes_write, .done = request_send};
-    if (order.is_own_door)
+    scanner->copying = (struct hf_job){.run = request_write, .done = request_send};
+    const bool reads_state = order.is_own_door || scanner->asks_yarn;
+    if (reads_state)
         scanner->ks = hf_keyspace_ref(scanner->service->ops->confirmed(scanner->service, NULL));
-    if (!order.is_own_door || !hf_runner_offload(scanner->runner, &scanner->copying))
+    else
+        request_write(&scanner->copying);
+    if (!reads_state || !hf_runner_offload(scanner->runner, &scanner->copying))
         request_send(&scanner->copying);
+}
+
+void hf_scanner_note_cluster(struct hf_scanner *scanner, struct hf_keyspace ks,
+                             const char *cluster_path)
+{
+    struct hf_yarn_record record;
+
+    if (!hf_yarn_is_cluster(cluster_path))
+        return;
+    if (!scanner->has_task)
+        hf_task_add(scanner->queue, &scanner->task);
+    scanner->has_task = scanner->has_yarn = true;
+    const uint64_t changed_ms = hf_events_leader_changed_ms(ks, cluster_path);
+    if (scanner->yarn_ms == 0 ||
+        (scanner->yarn_ms < changed_ms + YARN_SETTLES_MS && changed_ms <= hf_clock_wall_ms() &&
+         !(hf_yarn_record_get(ks, cluster_path, &record) &&
+           hf_yarn_has_ended(record.application.state))))
+        scan_soon(scanner);
 }
 
 /* If a watch cannot be opened, the daemon still starts and runs the periodic scans. */
@@ -364,6 +411,7 @@ static void scanner_lead(void *owner)
     struct hf_scanner *scanner = owner;
 
     scanner->leads = true;
+    scanner->yarn_ms = 0;
     if (scanner->door[0] != '\0')
         scanner->task.due_at = 0;
     hf_queue_kick(scanner->queue);
@@ -403,6 +451,7 @@ static void scanner_free(void *owner)
     scan_free(scanner->loaded);
     json_decref(scanner->replaced);
     hf_wire_release(&scanner->wire);
+    hf_yarn_update_release(&scanner->yarn);
     hf_free(scanner);
 }
 
@@ -436,7 +485,8 @@ struct hf_scanner *hf_scanner_new(uv_loop_t *loop, struct hf_runner *runner,
     if (door_port != 0 && hf_orphan_sources_are_own_door(config))
         snprintf(scanner->door, sizeof scanner->door, "%.*s:%d", (int)(strrchr(own, ':') - own),
                  own, door_port);
-    if (config->orphans_kubernetes || own[0] != '\0')
+    scanner->has_task = config->orphans_kubernetes || own[0] != '\0';
+    if (scanner->has_task)
         hf_task_add(scanner->queue, &scanner->task);
     watch_all(loop, scanner);
     return scanner;

@@ -19,6 +19,11 @@ struct hf_scanner *hf_scanner_new(uv_loop_t *loop, struct hf_runner *runner,
                                   struct hf_service *service, int door_port,
                                   const char *door_identity);
 
+/* On the leader, for each cluster with a failover history in turn. If it runs on YARN, the scans include
+ * the ResourceManager from now on, and a recent change of its leader brings the next scan forward. */
+void hf_scanner_note_cluster(struct hf_scanner *scanner, struct hf_keyspace ks,
+                             const char *cluster_path);
+
 /* New reference: the body of GET /v1/orphans. NULL: no memory. */
 json_t *hf_scanner_report(const struct hf_scanner *scanner);
 /* The cluster as the last complete scan saw it. Borrowed until the loop turns. NULL: it was

@@ -27,6 +27,7 @@ static bool job_wire(struct hf_wire *w, struct hf_survey_known_job *job)
     hf_wire_borrowed(w, &job->name);
     HF_WIRE(w, job->is_name_only);
     HF_WIRE(w, job->has_ended);
+    HF_WIRE(w, job->is_abandoned);
     HF_WIRE(w, job->state);
     return hf_wire_is_good(w);
 }
@@ -45,6 +46,7 @@ static void job_write(struct hf_wire *w, const struct hf_job_walk *walk)
     hf_job_name_get(walk->service, walk->ks, c->ref.path, walk->id, name);
     struct hf_survey_known_job job = {.job = walk->id, .cluster = cluster, .name = name};
     hf_survey_known_job_set_state(&job, hf_job_status_name(status), c->is_led);
+    job.is_abandoned = hf_yarn_has_ended(c->yarn) && c->source != HF_SOURCE_OBSERVED;
     job_wire(w, &job);
 }
 

@@ -8,6 +8,7 @@
 #include "base/memory.h"
 #include "base/text.h"
 #include "loop/clock.h"
+#include "store/yarn_records.h"
 
 #include <string.h>
 
@@ -93,12 +94,18 @@ static struct hf_checker *checker_of(struct hf_job_table *table)
     return HF_CONTAINER_OF(table, struct hf_checker, table);
 }
 
-/* The records of a cluster remain after it is no longer observed. */
+/* The records of a cluster remain after it is no longer observed. The checkpoint of an ended YARN
+ * application disappears when the next submission claims it. */
 static bool job_is_wanted(struct hf_job_table *table, const struct hf_listed_job *listed,
                           const struct hf_tabled_job *known)
 {
     const struct hf_checker *c = checker_of(table);
+    struct hf_yarn_record yarn;
 
+    if (hf_yarn_record_of_cluster(c->service->ops->confirmed(c->service, NULL), listed->cluster,
+                                  &yarn) &&
+        hf_yarn_has_ended(yarn.application.state))
+        return false;
     return listed->kind != HF_SOURCE_OBSERVED ||
            hf_observer_watches(c->observer, listed->cluster) ||
            (known != NULL && ((const struct hf_checked_job *)known)->is_alerting &&

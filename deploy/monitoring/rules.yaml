@@ -90,7 +90,7 @@ groups:
           summary: "A replaced JobManager keeps sending writes to {{ $labels.job }}"
           description: "All its writes are rejected. `holdfast leaders` shows the current leader. Stop the previous leader."
       - alert: HoldfastJobWithoutLeader
-        # A job in per-job mode has the state "no graph", so only the built-in alert shows it.
+        # A job without a job graph can have the state "no graph", so only the built-in alert shows it.
         expr: >
           max by (job) (holdfast_jobs_by_state{state="no leader"}) > 0
           or max by (job) (sum by (job, instance) (holdfast_job_alert{rule="cluster-without-leader"})) > 0

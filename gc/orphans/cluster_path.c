@@ -47,12 +47,3 @@ bool hf_cluster_path_may_belong_to(const char *store, const char *id, const char
                                        root, hf_cluster_path_name(id));
     return size >= sizeof path || (end_size <= size && strcmp(path + size - end_size, end) == 0);
 }
-
-bool hf_cluster_path_is_yarn(const char *id)
-{
-    const char *name = hf_cluster_path_name(id);
-    int end = 0;
-
-    (void)sscanf(name, "application_%*20[0-9]_%*20[0-9]%n", &end);
-    return end > 0 && name[end] == '\0';
-}

@@ -16,9 +16,6 @@ const char *hf_cluster_path_name(const char *id);
 struct hf_bytes hf_cluster_path_namespace(const char *id);
 bool hf_cluster_path_is_in(const char *id, const char *namespace_);
 
-/* Whether the name is application_<time>_<number>, which is Flink's default cluster ID on YARN. */
-bool hf_cluster_path_is_yarn(const char *id);
-
 /* Whether a resource with the cluster's name may own it. `store` ends with the scanned root. `root` is
  * the path.root that the resource sets; "" if it sets none, because the operator's defaults may. */
 bool hf_cluster_path_may_belong_to(const char *store, const char *id, const char *namespace_,

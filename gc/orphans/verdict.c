@@ -19,7 +19,7 @@
 #include "gc/orphans/verdict_parts.h"
 #include "base/memory.h"
 #include "base/mutant.h"
-#include "gc/orphans/cluster_path.h"
+#include "base/yarn.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -82,7 +82,12 @@ static void look_at_workload(struct hf_verdict_judge *judge, const struct hf_ev_
     if (workload->kept_for[0] != '\0')
         hf_verdict_show(judge, HF_VERDICT_FOR_KEPT, "%s %s is marked to be kept: %s", kind,
                         workload->name, workload->kept_for);
-    if (workload->kind == HF_EV_YARN_APPLICATION)
+    if (workload->kind == HF_EV_YARN_APPLICATION && workload->ended)
+        hf_verdict_show(judge, HF_VERDICT_FOR_WANTED,
+                        "another YARN application of the same name waits for a container, and may "
+                        "need the state of '%s'",
+                        workload->name);
+    else if (workload->kind == HF_EV_YARN_APPLICATION)
         hf_verdict_show(judge, HF_VERDICT_FOR_WANTED, "the YARN application '%s' has not ended",
                         workload->name);
     else if (workload->component == HF_EV_TASK_MANAGER && workload->wanted > 0)
@@ -274,8 +279,7 @@ static void look_at_what_is_not_known(struct hf_verdict_judge *judge)
         hf_verdict_show(judge, HF_VERDICT_FOR_FAILED, "%s: %s: %s",
                         hf_evidence_domain_name(failure->domain), failure->what, failure->why);
     }
-    if (evidence->cluster.place == HF_EV_PLACE_UNKNOWN &&
-        hf_cluster_path_is_yarn(evidence->cluster.id))
+    if (evidence->cluster.place == HF_EV_PLACE_UNKNOWN && hf_yarn_is_cluster(evidence->cluster.id))
         hf_verdict_show(
             judge, HF_VERDICT_FOR_PLACE,
             "no ResourceManager has confirmed the end of its last YARN application; set "

@@ -308,6 +308,12 @@ static enum hf_status visit_observed(const struct cluster *c, json_t *observed,
         json_object_set_new(restore, "runs", json_false());
         json_object_set_new(observed, "state", json_string("no leader"));
     }
+    const json_t *run = hf_run_record_of(&c->inventory->runs, c->name, id, NULL);
+    if (hf_json_int(json_object_get(run, "yarn"), "ended_ms") != 0 &&
+        !hf_run_record_has_ended(run)) {
+        json_object_set_new(restore, "runs", json_false());
+        json_object_set_new(observed, "state", json_string("stopped"));
+    }
     struct hf_inventory_job job = {
         .history = {.job = id,
                     .recorded = recorded,

@@ -44,6 +44,8 @@ struct hf_inventory_job {
     const char *owner;
     /* The daemon's record of the job's last run (run_records.h). hf_advise sets it. */
     const json_t *run;
+    /* The cluster's YARN application, as "yarn" of such a record. job_search.h sets it. */
+    const json_t *yarn;
 };
 
 struct hf_inventory {

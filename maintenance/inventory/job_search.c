@@ -84,7 +84,9 @@ static enum hf_match match_of(const struct hf_job_search *s, const struct hf_inv
     const char *cluster = hf_text_or(job->cluster, hf_text_or(job->shown_cluster, ""));
     const char *id = job->history.job;
     const json_t *run = hf_run_record_of(&s->inventory->runs, hf_text_or(cluster, NULL), id, NULL);
+    const json_t *yarn = job->yarn != NULL ? job->yarn : json_object_get(run, "yarn");
     const bool is_in_scope = s->cluster == NULL || is_named_cluster(s->cluster, cluster) ||
+                             hf_yarn_is_named(yarn, s->cluster) ||
                              is_named_resource(s->cluster, job->resource);
 
     if (s->name == NULL ||
@@ -101,7 +103,8 @@ static enum hf_match match_of(const struct hf_job_search *s, const struct hf_inv
     if (is_successor(s, cluster, id))
         return HF_MATCH_SUCCESSOR;
     return s->cluster == NULL &&
-                   (is_named_cluster(s->name, cluster) || is_named_resource(s->name, job->resource))
+                   (is_named_cluster(s->name, cluster) || hf_yarn_is_named(yarn, s->name) ||
+                    is_named_resource(s->name, job->resource))
                ? HF_MATCH_CLUSTER
                : HF_MATCH_NONE;
 }
@@ -141,7 +144,8 @@ static void keep_job(struct hf_found_run *run, const struct hf_inventory_job *jo
         .is_unfinished = job->is_unfinished,
         .is_in_session = job->is_in_session,
         .owner = keep(memory, job->owner),
-        .run = job->run};
+        .run = job->run,
+        .yarn = job->yarn};
 }
 
 static void run_free(struct hf_found_run *run)
@@ -221,10 +225,13 @@ static void add_original(struct hf_job_search *s, const struct hf_inventory_job 
 
 void hf_job_search_add(struct hf_job_search *s, struct hf_inventory_job *job)
 {
+    job->yarn = hf_yarn_names_of(&s->yarn, s->inventory, job);
     const enum hf_match match = match_of(s, job);
 
-    if (match == HF_MATCH_NONE)
+    if (match == HF_MATCH_NONE) {
+        hf_yarn_names_pass(&s->yarn, s->inventory, job);
         return;
+    }
     if (job->restore_points != NULL &&
         (s->directory == NULL || hf_is_within_directory(job->original, s->directory)))
         add_original(s, job, match);
@@ -512,6 +519,9 @@ enum hf_status hf_job_search_answer(struct hf_job_search *s, json_t **out, struc
     *out = NULL;
     if (s->unread.status == HF_OK && s->inventory->is_incomplete)
         hf_error_set(&s->unread, HF_UNAVAILABLE, "a part of the search has failed");
+    if (s->unread.status == HF_OK)
+        hf_yarn_names_doubt(&s->yarn, s->cluster != NULL ? s->cluster : s->name, s->runs, s->count,
+                            &s->unread);
     if (s->count == 0)
         return s->unread.status != HF_OK ? hf_error_set(err, HF_UNAVAILABLE, "%s", s->unread.text)
                                          : hf_error_set(err, HF_NOT_FOUND, "no job matches");
@@ -553,6 +563,7 @@ void hf_job_search_release(struct hf_job_search *s)
         run_free(s->runs[--s->count]);
     hf_free((void *)s->runs);
     json_decref(s->successors);
+    hf_yarn_names_release(&s->yarn);
     s->runs = NULL;
     s->successors = NULL;
 }

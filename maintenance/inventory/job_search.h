@@ -11,11 +11,12 @@
 #define HF_MAINTENANCE_INVENTORY_JOB_SEARCH_H
 
 #include "maintenance/inventory/succession.h"
+#include "maintenance/inventory/yarn_names.h"
 
 struct hf_job_search {
     struct hf_inventory *inventory;
     /* A job's name, its ID or six or more digits of that. Without `cluster`, also the name of a cluster,
-     * of an operator's resource, or of the directory that contains the job's. NULL: any job. */
+     * of a YARN application, of an operator's resource, or of the directory that contains the job's. NULL: any job. */
     const char *name;
     /* "CLUSTER" or "NAMESPACE/CLUSTER", or NULL. */
     const char *cluster;
@@ -30,6 +31,8 @@ struct hf_job_search {
     json_t *successors;
     /* Private: that of hf_job_search_directory. */
     const char *directory;
+    /* Private. */
+    struct hf_yarn_names yarn;
 };
 
 /* Advises the job, and keeps it, if it matches and is new. */

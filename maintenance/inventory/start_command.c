@@ -3,8 +3,10 @@
 #include "backends/common/json_buf.h"
 #include "base/memory.h"
 #include "base/text.h"
+#include "base/yarn.h"
 #include "gc/newest.h"
 #include "loop/clock.h"
+#include "maintenance/inventory/yarn_names.h"
 
 #include <stdlib.h>
 
@@ -95,16 +97,6 @@ static const char *cluster_id_of(const struct hf_inventory_job *job)
     return slash != NULL ? slash + 1 : cluster;
 }
 
-bool hf_is_yarn_cluster(const char *cluster)
-{
-    static const char start[] = "application_";
-    const char *slash = strrchr(cluster, '/');
-    const char *id = slash != NULL ? slash + 1 : cluster;
-
-    return strncmp(id, start, sizeof start - 1) == 0 && id[sizeof start - 1] != '\0' &&
-           id[sizeof start - 1 + strspn(id + sizeof start - 1, "0123456789_")] == '\0';
-}
-
 /* Flink 2 has removed `run-application`. */
 static json_t *application_words(const struct hf_inventory_job *job, const char *target,
                                  json_t *notes)
@@ -117,6 +109,27 @@ static json_t *application_words(const struct hf_inventory_job *job, const char 
                      target);
 }
 
+static json_t *yarn_words(const struct hf_inventory_job *job, const char *id, json_t *notes)
+{
+    const enum hf_yarn_state state = hf_yarn_state_parse(hf_json_text(job->yarn, "state"));
+    const char *name = hf_json_text(job->yarn, "name");
+    json_t *words = json_is_true(json_object_get(job->yarn, "per_job")) && version_of(job) < 200
+                        ? json_pack("[s, s, s, s, s]", "flink", "run", "-d", "-t", "yarn-per-job")
+                        : application_words(job, "yarn-application", notes);
+
+    if (name[0] != '\0' && hf_yarn_has_one_job(job))
+        json_array_append_new(words, json_sprintf("-Dyarn.application.name=%s", name));
+    if (job->is_unfinished && !job->history.runs && !hf_yarn_has_ended(state))
+        json_array_append_new(
+            notes, json_sprintf("%s, and its next attempt would recover the job. Before you submit "
+                                "the job again, run `yarn application -kill %s`",
+                                state == HF_YARN_ACTIVE
+                                    ? "the YARN application has not ended"
+                                    : "not checked: the YARN application may not have ended",
+                                id));
+    return words;
+}
+
 /* Flink's native integration names its Deployment after the cluster ID. */
 static json_t *target_words(const struct hf_inventory_job *job, json_t *notes)
 {
@@ -127,11 +140,11 @@ static json_t *target_words(const struct hf_inventory_job *job, json_t *notes)
     const bool is_application =
         strlen(job->history.job) == HF_GC_JOB_SIZE && hf_job_id_is_fixed(job->history.job);
 
-    if (hf_is_yarn_cluster(id) && job->is_in_session && !hf_job_id_is_fixed(job->history.job))
+    if (hf_yarn_is_cluster(id) && job->is_in_session && !hf_job_id_is_fixed(job->history.job))
         return json_pack("[s, s, s, s, s, o]", "flink", "run", "-d", "-t", "yarn-session",
                          json_sprintf("-Dyarn.application.id=%s", id));
-    if (hf_is_yarn_cluster(id))
-        return application_words(job, "yarn-application", notes);
+    if (hf_yarn_is_cluster(id))
+        return yarn_words(job, id, notes);
     if (strncmp(owner, kind, sizeof kind - 1) != 0 || name == NULL || strcmp(name + 1, id) != 0) {
         if (is_application && job->cluster != NULL)
             note(notes,
@@ -182,7 +195,7 @@ json_t *hf_start_command(const struct hf_inventory_job *job, const json_t *chose
         hf_random_hex(id, HF_GC_JOB_SIZE / 2);
         json_array_append_new(words, json_sprintf("-D$internal.pipeline.job-id=%s", id));
     }
-    if (job->is_unfinished && !job->history.runs && !hf_is_yarn_cluster(cluster_id_of(job)))
+    if (job->is_unfinished && !job->history.runs && !hf_yarn_is_cluster(cluster_id_of(job)))
         note(notes,
              "the job's HA metadata still exists, so a JobManager with this cluster ID recovers "
              "the old job, and ignores a restore path for it");

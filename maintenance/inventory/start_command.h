@@ -11,7 +11,4 @@
 json_t *hf_start_command(const struct hf_inventory_job *job, const json_t *chosen, bool is_newest,
                          json_t *notes);
 
-/* Whether the last segment of a cluster's name is the ID of a YARN application. */
-bool hf_is_yarn_cluster(const char *cluster);
-
 #endif

@@ -2,9 +2,10 @@
 
 #include "backends/common/json_buf.h"
 #include "base/text.h"
+#include "base/yarn.h"
 #include "gc/newest.h"
 #include "maintenance/inventory/programs.h"
-#include "maintenance/inventory/start_command.h"
+#include "maintenance/inventory/yarn_names.h"
 #include "maintenance/roots/locations.h"
 
 #include <stdlib.h>
@@ -124,7 +125,7 @@ bool hf_run_may_be_clone(const json_t *child, const json_t *parent)
         return false;
     if (hf_json_int(checkpoint, "time") > child_ms + HF_NEWEST_SAME_TIME_MS)
         return true;
-    if (hf_is_yarn_cluster(cluster) ||
+    if (hf_yarn_is_cluster(cluster) ||
         (strcmp(cluster, hf_json_text(child, "cluster")) == 0 &&
          strcmp(hf_json_text(parent, "namespace"), hf_json_text(child, "namespace")) == 0))
         return false;
@@ -150,15 +151,26 @@ static bool have_same_parent(const struct hf_found_run *a, const struct hf_found
     return strcmp(first, second) == 0;
 }
 
+static bool have_same_application(const struct hf_found_run *a, const struct hf_found_run *b)
+{
+    const char *first = hf_found_run_cluster(a);
+
+    return hf_yarn_is_named(a->job.yarn, hf_json_text(b->job.yarn, "name")) &&
+           strncmp(first, hf_found_run_cluster(b), strcspn(first, "/_") + 1) == 0;
+}
+
 /* Each submission to YARN has another cluster ID. A savepoint alone has no place. */
 static bool have_same_place(const struct hf_found_run *a, const struct hf_found_run *b)
 {
     const char *first = hf_found_run_cluster(a);
     const char *second = hf_found_run_cluster(b);
 
+    if (hf_json_text(a->job.yarn, "name")[0] != '\0' &&
+        hf_json_text(b->job.yarn, "name")[0] != '\0')
+        return have_same_application(a, b);
     if (first[0] != '\0' && second[0] != '\0')
         return hf_is_same_cluster(first, second) ||
-               (hf_is_yarn_cluster(first) && hf_is_yarn_cluster(second) &&
+               (hf_yarn_is_cluster(first) && hf_yarn_is_cluster(second) &&
                 strncmp(first, second, strcspn(first, "/_") + 1) == 0 && have_same_parent(a, b));
     return have_same_parent(a, b) || (first[0] == '\0' && a->advice.directory[0] == '\0') ||
            (second[0] == '\0' && b->advice.directory[0] == '\0');
@@ -166,6 +178,8 @@ static bool have_same_place(const struct hf_found_run *a, const struct hf_found_
 
 static bool have_other_names(const struct hf_found_run *a, const struct hf_found_run *b)
 {
+    if (hf_yarn_has_one_job(&a->job) && hf_yarn_has_one_job(&b->job) && have_same_application(a, b))
+        return false;
     return name_of(a)[0] != '\0' && name_of(b)[0] != '\0' && strcmp(name_of(a), name_of(b)) != 0;
 }
 

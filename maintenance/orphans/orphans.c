@@ -411,6 +411,7 @@ static enum hf_status observe(struct hf_orphans *o, struct hf_error *err)
 {
     const struct hf_orphans_settings *s = &o->settings;
     bool defers_files = s->skips_running_files && s->observe == NULL;
+    struct hf_flink_yarn yarn = {.config = s->config};
     struct hf_flink_files_reader files;
     const struct pass pass = {.cluster = s->cluster,
                               .files = defers_files ? NULL : &files.files,
@@ -426,7 +427,10 @@ static enum hf_status observe(struct hf_orphans *o, struct hf_error *err)
     if (s->only != NULL)
         hf_observation_retain(&o->found, is_selected, s->only);
     if (status == HF_OK && o->files == NULL)
-        hf_flink_yarn_observe(s->config, s->standalone && s->are_named, &o->found);
+        hf_flink_yarn_observe(s->yarn != NULL ? s->yarn : &yarn, s->standalone && s->are_named,
+                              &o->found);
+    o->is_yarn_unchecked = yarn.error.status != HF_OK && yarn.error.status != HF_NOT_FOUND;
+    hf_flink_yarn_release(&yarn);
     if (status == HF_OK && !s->skips_rest)
         status = hf_flink_rest_observe(s->keeps_away, &o->found, err);
     if (status == HF_OK && (defers_files || s->reads != NULL))
@@ -706,6 +710,7 @@ enum hf_status hf_orphans_rescan(struct hf_orphans *o, struct hf_orphans *again,
 {
     again->settings.reads = NULL;
     again->settings.znodes = NULL;
+    again->settings.yarn = NULL;
     again->places = o->places;
     again->store = o->store;
     again->sightings = o->sightings;

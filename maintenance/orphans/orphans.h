@@ -13,6 +13,7 @@
 #include "maintenance/orphans/file_reads.h"
 #include "gc/orphans/verdict.h"
 
+struct hf_flink_yarn;
 struct hf_znode_copy;
 
 /* NULL, false and 0 mean none, or the default. All pointers are borrowed until
@@ -56,9 +57,10 @@ struct hf_orphans_settings {
     const json_t *only;
     /* Read no files of running clusters. Such a cluster is then never `broken-pointer`. */
     bool skips_running_files;
-    /* For repeated scans; both may be NULL. They do not apply to the second scan of a cleanup. */
+    /* For repeated scans; each may be NULL. They do not apply to the second scan of a cleanup. */
     struct hf_file_reads *reads;
     const struct hf_znode_copy *znodes;
+    struct hf_flink_yarn *yarn;
     /* Servers and credentials of buckets; NULL: only mounted folders are read. */
     const struct hf_config *config;
     /* high-availability.storageDir; NULL: taken from the pointers. */
@@ -107,6 +109,7 @@ struct hf_orphans {
     struct hf_verdict_pair *pairs;
     size_t pair_count;
     bool has_more_pairs;         /* than HF_VERDICT_PAIRS_MAX */
+    bool is_yarn_unchecked;      /* a cluster needed the ResourceManager, which has failed */
     struct hf_kube_files *files; /* NULL: none */
     /* private */
     struct hf_kube_client *kube;

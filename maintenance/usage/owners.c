@@ -299,6 +299,8 @@ static void take_known(struct hf_surveying *s, const struct hf_survey_known_job 
             continue;
         if (d->state == HF_SURVEY_SUSPENDED && known->state == HF_SURVEY_RUNNING)
             d->state = HF_SURVEY_RUNNING;
+        if (d->state == HF_SURVEY_SUSPENDED && known->is_abandoned && d->note[0] == '\0')
+            d->note = HF_SURVEY_ABANDONED_NOTE;
         if (known->name[0] != '\0')
             d->name = hf_text_or(hf_surveying_text(s, known->name), "");
     }

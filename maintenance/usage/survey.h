@@ -167,6 +167,9 @@ struct hf_survey {
     "the files with `holdfast gc run --ha-folder DIR --ended-cluster ID` and your HA sources "    \
     "(--sole if the ID is in use again)"
 
+#define HF_SURVEY_ABANDONED_NOTE \
+    "its YARN application has ended; it can expire after `holdfast orphans clean` has retired it"
+
 /* A job that the daemon knows. Roots have no job names, do not show whether a JobManager runs, and
  * do not include an ended job. */
 struct hf_survey_known_job {
@@ -176,6 +179,8 @@ struct hf_survey_known_job {
     /* It comes from the record of a run, and only names a directory that has no other name. */
     bool is_name_only;
     bool has_ended;
+    /* Its YARN application has ended, and has left HA metadata. */
+    bool is_abandoned;
     /* Of a job that has not ended. */
     enum hf_survey_state state;
 };

@@ -6,6 +6,7 @@
 #include "store/claimed_discards.h"
 #include "store/flapping.h"
 #include "store/observed.h"
+#include "store/yarn_records.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -48,6 +49,18 @@ static uint64_t wall_ms(const struct hf_job_cluster *c)
     return c->service->ops->wall_ms(c->service);
 }
 
+static void yarn_read(struct hf_job_cluster *c)
+{
+    struct hf_yarn_record record;
+
+    if (c->is_led || !hf_yarn_record_of_cluster(c->ks, c->ref.path, &record))
+        return;
+    c->yarn = record.application.state;
+    c->is_stopped = hf_yarn_has_ended(c->yarn);
+    c->is_yarn_news = c->is_stopped && !record.flags.is_superseded &&
+                      record.application.ended_ms + HF_RUNS_FAILURE_MS > wall_ms(c);
+}
+
 void hf_job_cluster_init(struct hf_job_cluster *out, struct hf_service *service,
                          struct hf_keyspace ks, enum hf_job_source source,
                          const struct hf_cluster_ref *ref)
@@ -73,6 +86,7 @@ void hf_job_cluster_init(struct hf_job_cluster *out, struct hf_service *service,
         json_auto_t *live = service->ops->observed(service, ref->path);
         out->is_led = json_is_true(json_object_get(live, "answers"));
     }
+    yarn_read(out);
 }
 
 /* Lowers `best` to the first job ID after `after` that follows the prefix in a key. */
@@ -202,16 +216,26 @@ static enum hf_job_status observed_status(const struct hf_job_cluster *c, const 
             (c->is_led || status == HF_STATUS_ENDED || status == HF_STATUS_FAILED))
             return status;
     }
-    return HF_STATUS_UNKNOWN;
+    return c->is_stopped ? HF_STATUS_STOPPED : HF_STATUS_UNKNOWN;
 }
 
-/* Without a job graph, only the address of its JobMaster shows that a job runs. */
+/* Without a job graph, the address of its JobMaster shows that a job runs. In YARN's per-job mode, the
+ * next attempt also recovers its checkpoints. */
 static enum hf_job_state znode_state(const struct hf_job_cluster *c, const char *id)
 {
     return has_znode(c, id, HF_FLINK_JOB_GRAPH) ||
-                   (c->is_led && has_znode(c, id, HF_FLINK_JOB_ADDRESS))
+                   (c->is_led && has_znode(c, id, HF_FLINK_JOB_ADDRESS)) ||
+                   (hf_yarn_is_cluster(c->name) && has_znode(c, id, HF_FLINK_CHECKPOINTS))
                ? HF_JOB_RUNNING
                : HF_JOB_NO_GRAPH;
+}
+
+static enum hf_job_state plugin_state(const struct hf_job_cluster *c, const char *id)
+{
+    const enum hf_job_state state = hf_job_state_get(c->ks, &c->ref, id);
+
+    return state == HF_JOB_NO_GRAPH && hf_yarn_is_per_job(c->ks, c->ref.path, id) ? HF_JOB_RUNNING
+                                                                                  : state;
 }
 
 enum hf_job_status hf_job_status_get(const struct hf_job_cluster *c, const char *id)
@@ -220,8 +244,7 @@ enum hf_job_status hf_job_status_get(const struct hf_job_cluster *c, const char 
         return observed_status(c, id);
     if (c->source == HF_SOURCE_RUN)
         return HF_STATUS_FAILED;
-    switch (c->source == HF_SOURCE_PLUGIN ? hf_job_state_get(c->ks, &c->ref, id)
-                                          : znode_state(c, id)) {
+    switch (c->source == HF_SOURCE_PLUGIN ? plugin_state(c, id) : znode_state(c, id)) {
     case HF_JOB_RUNNING:
         if (c->is_stopped)
             return HF_STATUS_STOPPED;
@@ -286,6 +309,27 @@ static const char *quarantine_cause(const struct hf_job_view *view)
                : "A JobManager could not read the job graph";
 }
 
+static const char *no_leader_reason(enum hf_yarn_state yarn)
+{
+    if (yarn == HF_YARN_ACTIVE)
+        return "No JobManager leads the cluster; its YARN application has not ended";
+    return yarn == HF_YARN_NOT_CHECKED
+               ? "No JobManager leads the cluster; its YARN application was not checked"
+               : "No JobManager leads the cluster";
+}
+
+/* The job will not run again in this cluster, so nothing else about it requires action. */
+static void health_of_ended_application(struct hf_job_view *view)
+{
+    const struct hf_job_cluster *c = view->cluster;
+
+    view->health =
+        c->yarn == HF_YARN_FAILED && c->is_yarn_news ? HF_HEALTH_CRITICAL : HF_HEALTH_INACTIVE;
+    view->health_reason = c->yarn == HF_YARN_FAILED   ? "The YARN application has failed"
+                          : c->yarn == HF_YARN_KILLED ? "The YARN application was killed"
+                                                      : "The YARN application has finished";
+}
+
 static void health_of_status(struct hf_job_view *view)
 {
     const struct hf_job_cluster *c = view->cluster;
@@ -298,7 +342,7 @@ static void health_of_status(struct hf_job_view *view)
         status = c->is_stopped ? HF_STATUS_STOPPED : HF_STATUS_NO_LEADER;
     switch (status) {
     case HF_STATUS_NO_LEADER:
-        health_note(view, HF_HEALTH_CRITICAL, "No JobManager leads the cluster");
+        health_note(view, HF_HEALTH_CRITICAL, no_leader_reason(c->yarn));
         break;
     case HF_STATUS_FAILED:
         health_note(view, HF_HEALTH_CRITICAL, "The job has failed and will not restart");
@@ -345,6 +389,10 @@ static void health_compute(struct hf_job_view *view)
     bool has_ended = view->status == HF_STATUS_ENDING || view->status == HF_STATUS_ENDED;
     bool is_critical = false;
 
+    if (hf_yarn_has_ended(c->yarn) && !has_ended && view->status != HF_STATUS_FAILED) {
+        health_of_ended_application(view);
+        return;
+    }
     view->health = HF_HEALTH_INACTIVE;
     view->health_reason = "";
     health_of_status(view);
@@ -368,6 +416,7 @@ bool hf_job_name_get(struct hf_service *service, struct hf_keyspace ks, const ch
     struct hf_cluster_ref ref;
     struct hf_payload_info graph;
     struct hf_observed_job observed;
+    struct hf_yarn_record yarn;
     struct hf_job_run run;
     const char *name = "";
 
@@ -378,8 +427,12 @@ bool hf_job_name_get(struct hf_service *service, struct hf_keyspace ks, const ch
     if ((name == NULL || name[0] == '\0') && hf_observed_job_get(ks, &ref, id, &observed))
         name = observed.name;
     hf_text_copy(out, HF_JOB_NAME_SIZE, name != NULL ? name : "");
-    if (out[0] == '\0' && hf_runs_newest(ks, cluster_path, id, &run) && run.name.size > 0)
+    if (out[0] != '\0' || !hf_runs_newest(ks, cluster_path, id, &run))
+        return name != NULL;
+    if (run.name.size > 0)
         return hf_bytes_text(run.name, out, HF_JOB_NAME_SIZE);
+    if (!run.flags.has_graph && hf_yarn_record_get(ks, cluster_path, &yarn))
+        hf_text_copy(out, HF_JOB_NAME_SIZE, yarn.application.name); /* per-job mode */
     return name != NULL;
 }
 
@@ -418,6 +471,18 @@ static json_t *number_or_null(uint64_t number)
 static const char *text_or_null(const char *text)
 {
     return text[0] != '\0' ? text : NULL;
+}
+
+json_t *hf_yarn_json(struct hf_keyspace ks, const char *cluster_path)
+{
+    struct hf_yarn_record record;
+    const struct hf_yarn_application *a = &record.application;
+
+    if (!hf_yarn_record_of_cluster(ks, cluster_path, &record))
+        return NULL;
+    return json_pack("{s:s?, s:s, s:o}", "name", text_or_null(a->name), "state",
+                     hf_yarn_state_name(a->state), "ended_ms",
+                     number_or_null(hf_yarn_has_ended(a->state) ? a->ended_ms : 0));
 }
 
 static json_t *graph_json(const struct hf_job_cluster *c, const char *id)
@@ -493,6 +558,9 @@ json_t *hf_job_view_json(const struct hf_job_view *view)
         job, "result",
         view->result != HF_RUN_OPEN ? json_string(hf_job_result_name(view->result)) : json_null());
     json_object_set_new(job, "cause", hf_json_bytes(view->cause));
+    json_t *yarn = hf_yarn_json(c->ks, c->ref.path);
+    if (yarn != NULL)
+        json_object_set_new(job, "yarn", yarn);
     if (in_use > 0)
         json_object_set_new(job, "discards_in_use", json_integer(in_use));
     if (view->is_name_unread)

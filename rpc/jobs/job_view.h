@@ -3,6 +3,7 @@
 #ifndef HF_RPC_JOBS_JOB_VIEW_H
 #define HF_RPC_JOBS_JOB_VIEW_H
 
+#include "base/yarn.h"
 #include "rpc/service.h"
 #include "store/runs.h"
 
@@ -58,8 +59,13 @@ struct hf_job_cluster {
     char name[HF_NAME_MAX + 1];
     /* A JobManager leads; for HF_SOURCE_OBSERVED: the JobManager responded to the latest poll. */
     bool is_led;
-    /* The operator runs the cluster, and its last leader has shut down as in a suspension. */
+    /* The operator runs the cluster, and its last leader has shut down as in a suspension; or its YARN
+     * application has ended. */
     bool is_stopped;
+    /* Of a cluster without a leader; otherwise HF_YARN_UNKNOWN. */
+    enum hf_yarn_state yarn;
+    /* That application has ended in the last HF_RUNS_FAILURE_MS, and was not submitted again. */
+    bool is_yarn_news;
     char holder[256]; /* the leader; "": none or unknown */
     /* The caller may set this to omit the jobs that have nothing but a result. */
     bool skips_results;
@@ -73,7 +79,7 @@ bool hf_job_cluster_next(const struct hf_job_cluster *cluster, char id[HF_JOB_ID
 bool hf_job_cluster_has(const struct hf_job_cluster *cluster, const char *id);
 
 enum hf_job_status hf_job_status_get(const struct hf_job_cluster *cluster, const char *id);
-/* Whether the job is unfinished and no JobManager leads its cluster. A job in per-job mode has
+/* Whether the job is unfinished and no JobManager leads its cluster. It may have
  * checkpoints but no graph. */
 bool hf_job_lacks_leader(const struct hf_job_cluster *cluster, const char *id,
                          enum hf_job_status status);
@@ -88,8 +94,9 @@ struct hf_job_view {
     bool is_name_unread;         /* the job graph has not been read for its name */
     enum hf_job_status status;
     enum hf_job_health health;
-    const char *health_reason; /* "" for a healthy or inactive job; lives as long as the view */
-    json_t *recovery;          /* may be NULL */
+    const char
+        *health_reason; /* "" for a healthy job and most inactive ones; lives as long as the view */
+    json_t *recovery;   /* may be NULL */
     /* How the job has ended. HF_RUN_OPEN: it has not, or there is no record. */
     enum hf_run_status result;
     struct hf_bytes cause; /* borrowed from the keyspace */
@@ -99,6 +106,9 @@ void hf_job_view_init(struct hf_job_view *out, const struct hf_job_cluster *clus
 void hf_job_view_release(struct hf_job_view *view);
 /* New reference: the job as docs/reference/http-api.md describes it. */
 json_t *hf_job_view_json(const struct hf_job_view *view);
+
+/* New reference: "yarn" as in docs/reference/http-api.md. NULL: the cluster has no such record. */
+json_t *hf_yarn_json(struct hf_keyspace ks, const char *cluster_path);
 
 /* The name of a job from any source, or "". False: its job graph has not been read yet. */
 bool hf_job_name_get(struct hf_service *service, struct hf_keyspace ks, const char *cluster_path,

@@ -1,5 +1,7 @@
 #include "rpc/jobs/run_view.h"
 
+#include "gc/newest.h"
+
 static enum hf_job_source source_of(const struct hf_job_run *run)
 {
     return run->source == HF_RUN_OF_PLUGIN      ? HF_SOURCE_PLUGIN
@@ -105,6 +107,17 @@ static json_t *unused_json(const struct hf_job_run *run)
                      hf_json_bytes(run->unused_path));
 }
 
+static json_t *yarn_json(struct hf_keyspace ks, const struct hf_cluster_ref *ref,
+                         const struct hf_job_run *run)
+{
+    json_t *yarn = hf_yarn_json(ks, ref->path);
+
+    json_object_set_new(yarn, "per_job",
+                        json_boolean(!run->flags.has_graph && run->source != HF_RUN_OF_OBSERVER &&
+                                     !hf_job_id_is_fixed(run->job)));
+    return yarn;
+}
+
 json_t *hf_run_json(struct hf_service *service, struct hf_keyspace ks,
                     const struct hf_cluster_ref *ref, const struct hf_job_run *run)
 {
@@ -117,7 +130,7 @@ json_t *hf_run_json(struct hf_service *service, struct hf_keyspace ks,
     hf_run_name_get(service, ks, ref, run, name);
     return json_pack(
         "{s:s, s:s, s:s, s:s?, s:s, s:s, s:o, s:o, s:o, s:o, s:s?, s:o, s:o, s:o, s:o, s:o, s:o, "
-        "s:o}",
+        "s:o, s:o*}",
         "namespace", ns, "cluster", cluster, "job_id", run->job, "name", text_or_null(name), "ha",
         hf_job_source_name(source_of(run)), "status", status_of(service, ks, ref, run), "cause",
         hf_json_bytes(run->cause), "started_at",
@@ -131,5 +144,5 @@ json_t *hf_run_json(struct hf_service *service, struct hf_keyspace ks,
                                                   : hf_runs_parent(run->savepoint.path)),
         "last_checkpoint", checkpoint_json(run), "last_savepoint",
         run->flags.has_savepoint ? snapshot_json(&run->savepoint) : json_null(), "flink_version",
-        hf_json_bytes(run->flink_version));
+        hf_json_bytes(run->flink_version), "yarn", yarn_json(ks, ref, run));
 }

@@ -3,6 +3,7 @@
 #include "rpc/routes/handlers.h"
 
 #include "gc/recovery_choice.h"
+#include "rpc/jobs/job_view.h"
 #include "rpc/jobs/zookeeper_clusters.h"
 #include "rpc/routes/pages.h"
 #include "rpc/sliced_call.h"
@@ -10,6 +11,7 @@
 #include "store/events.h"
 #include "store/observed.h"
 #include "store/trash_payloads.h"
+#include "store/yarn_records.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -125,8 +127,14 @@ static void other_command_add(struct hf_call *call, struct hf_keyspace ks)
 
     snprintf(name, sizeof name, "%s/%s", call->params[0], call->params[1]);
     const char *id = strcmp(call->params[0], "default") == 0 ? call->params[1] : name;
-    if (hf_clusters_fit(call->who.clusters, "default", id) &&
-        hf_zookeeper_has_znodes(ks, service->config, id)) {
+    const bool has_znodes = hf_clusters_fit(call->who.clusters, "default", id) &&
+                            hf_zookeeper_has_znodes(ks, service->config, id);
+    if (has_znodes && hf_yarn_is_cluster(id) && is_plain(id)) {
+        hf_error_set(&call->error, HF_NOT_FOUND,
+                     "cluster %s is in the daemon's ZooKeeper tree. After the end of its YARN "
+                     "application, run `holdfast orphans clean %s --from zookeeper:daemon --wait`",
+                     id, id);
+    } else if (has_znodes) {
         hf_error_set(&call->error, HF_NOT_FOUND,
                      "cluster %s uses the ZooKeeper-compatible endpoint. Stop its JobManagers, and "
                      "run `holdfast orphans clean %s --from zookeeper:daemon "
@@ -175,14 +183,16 @@ void hf_handler_deletion_plan(struct hf_call *call)
     }
     bool has_session = session_find(call, e.ks, &session);
     hf_call_answer(
-        call, json_pack("{s:s, s:s?, s:o, s:o, s:o, s:b, s:b, s:I, s:I}", "plan", id, "session",
-                        has_session ? session.holder : NULL, "jobs", planned_jobs(call, e, job),
-                        "applications", recovered_applications(e), "quarantines",
-                        job[0] == '\0' ? quarantine_ids(e) : json_array(), "application",
-                        hf_deployment_get(e.ks, e.ref, &deployment), "observed",
+        call, json_pack("{s:s, s:s?, s:o, s:o, s:o, s:b, s:b, s:I, s:I, s:I, s:o*}", "plan", id,
+                        "session", has_session ? session.holder : NULL, "jobs",
+                        planned_jobs(call, e, job), "applications", recovered_applications(e),
+                        "quarantines", job[0] == '\0' ? quarantine_ids(e) : json_array(),
+                        "application", hf_deployment_get(e.ks, e.ref, &deployment), "observed",
                         hf_observed_cluster_get(e.ks, e.ref, &observed), "keep_ms",
                         (json_int_t)call->service->config->trash_keep, "standby_ended_ms",
-                        (json_int_t)hf_events_standby_ended_ms(e.ks, e.ref->path)));
+                        (json_int_t)hf_events_standby_ended_ms(e.ks, e.ref->path), "elected_ms",
+                        (json_int_t)hf_yarn_elected_ms(e.ks, e.ref->path), "yarn",
+                        hf_yarn_json(e.ks, e.ref->path)));
 }
 
 void hf_handler_deletion(struct hf_call *call)

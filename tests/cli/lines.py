@@ -184,7 +184,7 @@ BASELINES = {
                         only("all-namespaces", "batch", code=4), only(CONNECTION, "stopped --holdfast"),
                         only("wait min-age", f"zoo {ZOOKEEPER} --standalone {PROVEN}")],
     "orphans clean": [f"zoo {ZOOKEEPER} --standalone {PROVEN}", f"legacy {PROVEN}", only("no-rest", "reachable", code=5), only(STORAGE, f"moved {PROVEN}"),
-                      only("all", f"--all {ZOOKEEPER} --standalone {PROVEN}"),
+                      only("all", f"--all {ZOOKEEPER} --standalone {PROVEN}"), only("holdfast", f"stopped --holdfast --standalone {PROVEN}"),
                       only("all-namespaces", f"team/batch {ZOOKEEPER} --kubernetes -A {PROVEN}")],
     "orphans undo": ["{clean_up_id}", f"{{zoo_clean_up_id}} {ZOOKEEPER}", only(STORAGE, "{dir}/copied-clean_up", code=2),
                      only("endpoint holdfast-context ca-file cert-file key-file token-file", "{zoo_clean_up_id} --zookeeper daemon", code=5)],
@@ -293,6 +293,7 @@ UNPROVEN = {
     **{("checkpoints copy", option): "an HA source is read only for a _metadata with wrong paths; see tests/deletion/test_wrong_paths.py"
        for option in ("from", "in", "holdfast", "kubernetes", "kubeconfig", "context", "all-namespaces", "zookeeper", "zookeeper-root")},
     ("checkpoints mirror", "holdfast"): "the daemon of the current context is consulted without the option too",
+    **{(name, "standalone"): "it matters only for a cluster on YARN; see tests/orphans/test_yarn_jobs.py" for name in ("clusters delete", "jobs delete")},
     ("orphans undo", "namespace"): CONFIRMS_ARCHIVE,
     ("orphans undo", "kubernetes"): CONFIRMS_ARCHIVE,
     ("undo", "kubernetes"): CONFIRMS_ARCHIVE,

@@ -8,18 +8,26 @@ from tests.lib.failure import Failure
 from tests.lib.paths import CACHE, ROOT
 
 REQUIREMENTS = ROOT / "tests" / "fixtures" / "flink-home" / "requirements.txt"
-VERSION = next(line.split("==")[1].strip() for line in REQUIREMENTS.read_text("utf-8").splitlines() if line.startswith("apache-flink=="))
+FLINK_2 = REQUIREMENTS.with_name("requirements-2.txt")
 
 
-def original():
+def _version(requirements):
+    return next(line.split("==")[1].strip() for line in requirements.read_text("utf-8").splitlines() if line.startswith("apache-flink=="))
+
+
+VERSION = _version(REQUIREMENTS)
+
+
+def original(requirements=REQUIREMENTS):
     """The one that all are copied from; nobody writes to it."""
-    return cache.kept(f"flink-home-{VERSION}-{cache.digest([REQUIREMENTS])}", _assemble)
+    version = _version(requirements)
+    return cache.kept(f"flink-home-{version}-{cache.digest([requirements])}", lambda scratch: _assemble(scratch, version))
 
 
-def _assemble(scratch):
-    _download(scratch / "scripts", "apache-flink", "--only-binary", ":all:", "--python-version", "3.11",
+def _assemble(scratch, version):
+    _download(scratch / "scripts", f"apache-flink=={version}", "--only-binary", ":all:", "--python-version", "3.11",
               "--platform", "manylinux2014_x86_64", folder=scratch)
-    _download(scratch / "jars", "apache-flink-libraries", "--no-binary", ":all:", folder=scratch)
+    _download(scratch / "jars", f"apache-flink-libraries=={version}", "--no-binary", ":all:", folder=scratch)
     for path in (scratch / "scripts").glob("*.whl"):
         shutil.unpack_archive(path, scratch / "wheel", "zip")
     for path in (scratch / "jars").glob("*.tar.gz"):
@@ -47,16 +55,16 @@ def _download(target, package, *how, folder):
     venv, log = folder / "venv", CACHE / "flink-home.log"
     commands = [] if venv.exists() else [[sys.executable, "-m", "venv", venv]]
     commands.append([venv / "bin" / "python", "-m", "pip", "download", "--quiet", "--no-deps", "--disable-pip-version-check",
-                     "--no-cache-dir", *how, "--dest", target, f"{package}=={VERSION}"])
+                     "--no-cache-dir", *how, "--dest", target, package])
     with open(log, "ab") as out:
         for command in commands:
             if subprocess.run(command, stdin=subprocess.DEVNULL, stdout=out, stderr=subprocess.STDOUT, check=False).returncode:
-                raise Failure(f"Flink {VERSION} cannot be downloaded (is python3-venv there?); see {log}")
+                raise Failure(f"{package} cannot be downloaded (is python3-venv there?); see {log}")
 
 
-def install(target):
+def install(target, requirements=REQUIREMENTS):
     """One to work in: settings and scripts are its own, jars are links. With the file system for S3, as the download has it."""
-    source = original()
+    source = original(requirements)
     for name in ("bin", "conf", "plugins"):
         shutil.copytree(source / name, target / name)
     for name in ("lib", "opt"):

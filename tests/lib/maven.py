@@ -59,6 +59,11 @@ def yarn_lib():
     return _lib("yarn", FIXTURE.parent / "yarn" / "pom.xml", "YARN")
 
 
+def yarn_nodes_lib():
+    """The same with a NodeManager and the clients of YARN and HDFS."""
+    return _lib("yarn-nodes", FIXTURE.parent / "yarn" / "pom.xml", "YARN's nodes", "-Pnodes")
+
+
 def kdc_lib():
     """The folder with all jars of a Kerberos KDC, downloaded on first use."""
     return _lib("kdc", FIXTURE.parent / "kdc" / "pom.xml", "a Kerberos KDC")

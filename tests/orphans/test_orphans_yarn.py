@@ -9,13 +9,14 @@ from tests.lib.failure import wait_until
 from tests.lib.leftovers import Leftovers
 from tests.lib.loopback_http import Response, Server
 from tests.lib.ports import free_port
-from tests.lib.yarn import PREFIX, ResourceManager, write_site
+from tests.lib.yarn import ResourceManager, write_group
 from tests.lib.zookeeper import ZooKeeper
 from tests.lib.zookeeper_client import Client
 from tests.orphans.base import BOUND_S, CONFLICT, Base
 from tests.rpc.harness import Daemon, JobManager
 
 FOREIGN = "application_1700000000000_0042"
+NOT_CHECKED = 8
 ORPHANED = "leftover-would-revive"
 
 
@@ -38,8 +39,7 @@ class OnYarn(Base):
         self.configure(self.standby.address, self.yarn.address)
 
     def configure(self, *addresses):
-        write_site(self.scratch / "yarn-site.xml", {f"{PREFIX}ha.enabled": "true", f"{PREFIX}ha.rm-ids": ",".join(f"rm{i}" for i in range(len(addresses))),
-                                                    **{f"{PREFIX}webapp.address.rm{i}": address for i, address in enumerate(addresses)}})
+        write_group(self.scratch, *addresses)
 
     def access(self):
         return ["--zookeeper", f"127.0.0.1:{self.zookeeper.port}", "--zookeeper-root", self.root, "--no-rest"]
@@ -49,8 +49,8 @@ class OnYarn(Base):
             self.client.create(path, data)
         return cluster
 
-    def refusal(self, cluster, *options):
-        return self.done("clean", cluster, *options, "--wait", "--yes", code=CONFLICT).stdout
+    def refusal(self, cluster, *options, code=CONFLICT):
+        return self.done("clean", cluster, *options, "--wait", "--yes", code=code).stdout
 
     def remaining(self):
         return set(self.client.children(self.root))
@@ -68,7 +68,7 @@ class OnYarn(Base):
         self.assertEqual(self.remaining(), {custom, FOREIGN})
 
     def test_the_daemons_policy_removes_only_ended_applications(self):
-        waiting, killed = (self.with_metadata(self.yarn.submit(name)) for name in ("orders", "old"))
+        waiting, killed = (self.with_metadata(self.yarn.submit(name)) for name in ("billing", "old"))
         self.yarn.kill(killed)
         self.with_metadata(FOREIGN)
         with Daemon(**{"orphans.zookeeper.quorum": f"127.0.0.1:{self.zookeeper.port}", "orphans.zookeeper.path.root": self.root, "orphans.policy": "quarantine",
@@ -77,17 +77,21 @@ class OnYarn(Base):
         self.assertEqual(self.remaining(), {waiting, FOREIGN})
 
     def test_a_cluster_on_the_plugin_is_abandoned_only_after_its_application_has_ended(self):
-        waiting, killed = self.yarn.submit("orders"), self.yarn.submit("old")
-        self.yarn.kill(killed)
-        with Daemon() as daemon:
+        waiting, killed = self.yarn.submit("clicks"), self.yarn.submit("old")
+        with Daemon(orphans_interval="1s") as daemon:
             for cluster in waiting, killed, FOREIGN:
                 manager = JobManager(daemon, cluster).wait_granted()
                 self.assertEqual(manager.commit("a" * 32, 1)[0], 200)
                 daemon.call("DELETE", f"{manager.base}/sessions/{manager.sid}")
+            self.yarn.kill(killed)
             self.access = lambda: ["--holdfast", "--endpoint", f"http://127.0.0.1:{daemon.port}"]
             found = self.json("list", "--all", "--wait")["clusters"]
             self.assertEqual({each["cluster"]: each["orphan"] or each["verdict"] for each in found},
                              {waiting: "starting", killed: True, FOREIGN: "unknown"}, found)
+            self.assertEqual([each["cluster"] for each in self.json("clean", "--all", "--wait", "--yes")["clusters"] if each["result"] == "removed"], [f"default/{killed}"])
+            expected = {waiting: ("clicks", "active"), FOREIGN: (None, "unknown")}
+            wait_until(lambda: {job["cluster"]: (job["yarn"]["name"], job["yarn"]["state"]) for job in daemon.call("GET", "/v1/jobs")[1]["jobs"] if "yarn" in job} == expected,
+                       BOUND_S, "the daemon's records")
 
     def test_an_unknown_application_is_cleaned_only_by_name(self):
         for cluster, addresses in (FOREIGN, [self.yarn.address]), (FOREIGN + "1", []):
@@ -104,7 +108,8 @@ class OnYarn(Base):
         self.yarn.kill(killed := self.with_metadata(self.yarn.submit("old")))
         for address in f"127.0.0.1:{free_port()}", self.standby.address, gateway.url:
             self.configure(address)
-            self.assertIn("not checked", self.refusal(killed, "--standalone"))
+            self.assertIn("not checked", self.refusal(killed, "--standalone", code=NOT_CHECKED))
+            self.done("clean", "--all", "--wait", "--yes", code=NOT_CHECKED)
 
     def test_an_id_that_was_used_after_the_end_of_its_application_is_unknown(self):
         """A real ResourceManager cannot date the end in the past."""

@@ -6,7 +6,7 @@ file(GLOB sim_core CONFIGURE_DEPENDS ${CMAKE_SOURCE_DIR}/store/*.c ${CMAKE_SOURC
 add_executable(hf_sim ${sim_sources} ${sim_core}
     ${CMAKE_SOURCE_DIR}/base/bytes.c ${CMAKE_SOURCE_DIR}/base/flink_znodes.c
     ${CMAKE_SOURCE_DIR}/base/error.c ${CMAKE_SOURCE_DIR}/base/redact.c ${CMAKE_SOURCE_DIR}/base/status.c ${CMAKE_SOURCE_DIR}/base/text.c
-    ${CMAKE_SOURCE_DIR}/base/uri.c)
+    ${CMAKE_SOURCE_DIR}/base/uri.c ${CMAKE_SOURCE_DIR}/base/yarn.c)
 target_include_directories(hf_sim PRIVATE ${CMAKE_SOURCE_DIR} ${CMAKE_CURRENT_SOURCE_DIR})
 target_compile_definitions(hf_sim PRIVATE HF_MUTANTS)
 target_compile_options(hf_sim PRIVATE -O2)

@@ -1,0 +1,39 @@
+/* store/yarn_records.h: the daemon's record of the YARN application of each cluster. Pure.
+ *
+ *   /runs/yarn/<ns>/<cluster>
+ *
+ * A ResourceManager forgets ended applications, so the record lasts as long as the cluster's HA metadata
+ * or history. daemon/orphans/yarn_clusters.h writes it. */
+#ifndef HF_STORE_YARN_RECORDS_H
+#define HF_STORE_YARN_RECORDS_H
+
+#include "base/yarn.h"
+#include "store/catalog.h"
+
+struct hf_yarn_record {
+    struct hf_yarn_application application;
+    struct {
+        bool is_superseded; /* a later application of its name has run a job */
+        bool was_retired;   /* by orphans.policy, which does not repeat that after an undo */
+    } flags;
+};
+
+bool hf_yarn_record_get(struct hf_keyspace ks, const char *cluster_path,
+                        struct hf_yarn_record *out);
+/* Writes nothing if the record is unchanged. NULL deletes it. */
+void hf_yarn_record_put(struct hf_keyspace ks, const char *cluster_path,
+                        const struct hf_yarn_record *record, struct hf_txn *txn);
+/* Advances *ref to the next cluster with a record. Begin with path "" or "/clusters/<ns>/". */
+bool hf_yarn_record_next(struct hf_keyspace ks, struct hf_cluster_ref *ref);
+
+/* The record as it applies to the cluster now: the state is HF_YARN_UNKNOWN if another application has
+ * used the cluster ID since the end. */
+bool hf_yarn_record_of_cluster(struct hf_keyspace ks, const char *cluster_path,
+                               struct hf_yarn_record *out);
+/* The time of the cluster's last election. 0: it is not recorded. */
+uint64_t hf_yarn_elected_ms(struct hf_keyspace ks, const char *cluster_path);
+
+/* Whether a job on the plugin that has no job graph and no result runs in per-job mode. */
+bool hf_yarn_is_per_job(struct hf_keyspace ks, const char *cluster_path, const char *job);
+
+#endif
