@@ -10,7 +10,7 @@
 enum {
     HF_HADOOP_FILE_MAX = 4 * 1024 * 1024,
     HF_HADOOP_INCLUDES_MAX = 32, /* xi:include elements in all files */
-    HF_HADOOP_VALUE_SIZE = 2048, /* a longer value counts as not set */
+    HF_HADOOP_VALUE_SIZE = 8192, /* a longer value counts as not set */
 };
 
 /* Zeroed before its first use. */
