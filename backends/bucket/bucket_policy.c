@@ -2,6 +2,7 @@
 
 #include "backends/bucket/object_op.h"
 #include "backends/common/json_buf.h"
+#include "base/text.h"
 
 #include <string.h>
 
@@ -90,31 +91,57 @@ static void transition_end(const struct document *d)
     }
 }
 
+/* A condition is directly in the rule, in its filter, or in the filter's conjunction. */
+static const char *condition(const struct document *d, const char *name)
+{
+    static const char *const places[] = {"", "Filter/", "Filter/And/"};
+    const char *text = "";
+    char path[64];
+
+    for (size_t i = 0; i < HF_COUNT_OF(places) && text[0] == '\0'; i++) {
+        snprintf(path, sizeof path, "%s%s", places[i], name);
+        text = element(d, path);
+    }
+    return text;
+}
+
+/* Flink sets no tags, but a file system's settings or another tool can. A checkpoint has files of all
+ * sizes, so a size limit saves no checkpoint, but leaves some old versions. */
+static void rule_add(const struct document *d, const char *action, const char *time,
+                     bool is_partial)
+{
+    const char *tag = condition(d, "Tag/Key");
+    const char *above = condition(d, "ObjectSizeGreaterThan");
+    const char *below = condition(d, "ObjectSizeLessThan");
+    const bool has_size = above[strspn(above, "0")] != '\0' || below[0] != '\0';
+    char when[256];
+
+    snprintf(when, sizeof when, "%s%s%.128s%s", time,
+             tag[0] != '\0' ? " if they have the tag " : "", tag,
+             has_size ? " (depending on their size)" : "");
+    hf_text_mend(when);
+    hf_bucket_rule_add(d->rules, element(d, "ID"), condition(d, "Prefix"),
+                       json_object_get(d->rule, "except"), action, when,
+                       is_partial || tag[0] != '\0' ||
+                           (has_size && strcmp(action, HF_RULE_EXPIRES_VERSIONS) == 0));
+}
+
 static void rule_end(const struct document *d)
 {
-    static const char *const prefixes[] = {"Prefix", "Filter/Prefix", "Filter/And/Prefix"};
     const char *archived =
         json_string_value(json_array_get(json_object_get(d->rule, "archived"), 0));
-    json_t *except = json_object_get(d->rule, "except");
-    const char *id = element(d, "ID");
-    const char *prefix = "";
     char when[64];
 
-    if (strcmp(element(d, "Status"), "Enabled") != 0 || element(d, "Tag/Key")[0] != '\0' ||
-        element(d, "Filter/Tag/Key")[0] != '\0' || element(d, "Filter/And/Tag/Key")[0] != '\0')
+    if (strcmp(element(d, "Status"), "Enabled") != 0)
         return;
-    for (size_t i = 0; i < HF_COUNT_OF(prefixes) && prefix[0] == '\0'; i++)
-        prefix = element(d, prefixes[i]);
-    /* A size limit does not make a rule partial, because a checkpoint has files of all sizes. */
     if (time_of(d, "Expiration", when, sizeof when))
-        hf_bucket_rule_add(d->rules, id, prefix, except, HF_RULE_DELETES, when, false);
+        rule_add(d, HF_RULE_DELETES, when, false);
     if (archived != NULL)
-        hf_bucket_rule_add(d->rules, id, prefix, except, HF_RULE_ARCHIVES, archived, false);
+        rule_add(d, HF_RULE_ARCHIVES, archived, false);
     /* Each file has one version, so a rule that retains some versions retains all files. */
     const char *retained = element(d, "NoncurrentVersionExpiration/NewerNoncurrentVersions");
     if (time_of(d, "NoncurrentVersionExpiration", when, sizeof when))
-        hf_bucket_rule_add(d->rules, id, prefix, except, HF_RULE_EXPIRES_VERSIONS, when,
-                           retained[strspn(retained, "0")] != '\0');
+        rule_add(d, HF_RULE_EXPIRES_VERSIONS, when, retained[strspn(retained, "0")] != '\0');
 }
 
 /* False for another document, such as a proxy's page. */
@@ -187,8 +214,9 @@ bool hf_bucket_policy_judge_xml(struct hf_object_op *op)
                                           "the credentials lack %s:%s on the bucket %s", vendor,
                                           permission, op->store->bucket));
     else if (op->http.code == 405 || op->http.code == 501)
-        hf_object_op_end(op, hf_error_set(&op->error, HF_UNAVAILABLE, "%s does not implement %s",
-                                          op->store->host, permission));
+        hf_object_op_end(
+            op, hf_error_set(&op->error, HF_UNAVAILABLE, "%s " HF_POLICY_NOT_IMPLEMENTED " %s",
+                             op->store->host, permission));
     else
         return false;
     return true;

@@ -4,12 +4,12 @@
  *
  *   soft_delete_s   how long deleted objects are retained; 0: not at all
  *   has_versions    deleted objects are kept as versions
- *   rules           the enabled lifecycle rules that can match an object without tags:
+ *   rules           the enabled lifecycle rules:
  *     id              "" if it has none
  *     prefix          of the keys that it matches
  *     except          prefixes that it does not match
  *     action          HF_RULE_…
- *     when            "after 7 day(s)", for messages
+ *     when            "after 7 day(s)" and further conditions, for messages
  *     is_partial      it has a further condition that only some files meet */
 #ifndef HF_BACKENDS_BUCKET_BUCKET_POLICY_H
 #define HF_BACKENDS_BUCKET_BUCKET_POLICY_H
@@ -17,6 +17,9 @@
 #include "backends/bucket/object_store.h"
 
 #include <jansson.h>
+
+/* Part of the error if the server has no such configuration. */
+#define HF_POLICY_NOT_IMPLEMENTED "does not implement"
 
 #define HF_RULE_DELETES "deletes"
 #define HF_RULE_ARCHIVES "archives" /* to a class that cannot be read without a restore */

@@ -342,6 +342,7 @@ static bool is_template(struct hf_bytes text)
 static void look_at(struct hf_doctor *d, const char *path, struct hf_bytes text,
                     const struct hf_flink_operator *installed)
 {
+    const size_t before = d->count;
     struct look look = {.d = d};
     struct hf_error err;
     enum hf_status status = hf_flink_conf_form(path) == HF_FLINK_YAML
@@ -354,6 +355,9 @@ static void look_at(struct hf_doctor *d, const char *path, struct hf_bytes text,
         file_judge(&look, path, text);
     else if (status != HF_OK)
         settings_unreadable(d, path, &err);
+    /* Other objects beside Flink's configuration are expected. */
+    for (size_t i = before; !look.has_settings && i < d->count; i++)
+        d->findings[i].is_not_checked = d->findings[i].state == HF_DOCTOR_SKIPPED;
     if (installed != NULL && look.has_settings && !look.has_deployment)
         hf_doctor_warn(d, "flink.file", "remove --operator-conf",
                        "%s contains no FlinkDeployment, so --operator-conf has no effect", path);

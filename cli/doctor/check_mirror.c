@@ -234,7 +234,7 @@ static void check_lifecycle(struct hf_doctor *d, const char *uri)
     struct hf_error err = {0};
 
     if (hf_doctor_may_be_bucket(uri) && hf_config_mirror_target(d->config, &own, &err) != HF_OK)
-        hf_doctor_not_asked(d, "mirror.lifecycle", "not checked: %s", err.text);
+        hf_doctor_not_checked(d, "mirror.lifecycle", "%s", err.text);
     else
         hf_doctor_lifecycle(d, "mirror.lifecycle", uri, own != NULL ? own : d->config);
 }

@@ -9,7 +9,7 @@
  *
  * A new check is a row in findings.c and in docs/operations/doctor.md, a call of hf_doctor_find in
  * its group, and a broken piece in tests/doctor that makes it fail. Exit codes:
- * 2 when a check fails, 1 for a warning with --strict, else 0. */
+ * 2 when a check fails, 8 when a way to lose state was not checked, 1 for a warning with --strict, else 0. */
 #include "base/memory.h"
 #include "base/text.h"
 #include "cli/common/command.h"
@@ -118,6 +118,12 @@ static int groups_run(struct hf_doctor *doctor)
         return code;
     if (hf_doctor_count(doctor, HF_DOCTOR_FAIL) > 0)
         return 2;
+    fflush(doctor->cli->out);
+    for (size_t i = 0; i < doctor->count; i++) {
+        const struct hf_doctor_finding *f = &doctor->findings[i];
+        if (f->is_not_checked)
+            return hf_cli_refuse(HF_UNAVAILABLE, "%s: %s", f->check->id, f->seen);
+    }
     bool strict = doctor->cli->opt.strict;
     return strict && hf_doctor_count(doctor, HF_DOCTOR_WARN) > 0 ? 1 : 0;
 }
@@ -189,5 +195,8 @@ const struct hf_cli_command hf_command_doctor = {
           "Check a FlinkDeployment with the operator's defaults"}},
     .exits = {{0, "no check failed"},
               {1, "with --strict: no check failed, but there are warnings"},
-              {2, "a check failed, or invalid usage"}},
+              {2, "a check failed, or invalid usage"},
+              {8,
+               "no check failed, but a bucket, a volume, the restart strategy or the whole of "
+               "--flink-conf was not checked"}},
 };

@@ -25,9 +25,11 @@ enum hf_doctor_state {
     HF_DOCTOR_FAIL,
     HF_DOCTOR_SKIPPED,
     /* Only as arguments. A note is an OK that the report prints instead of counting it. An omitted
-     * check does not apply: it is SKIPPED, and only counted. */
+     * check does not apply: it is SKIPPED, and only counted. NOT_CHECKED is a SKIPPED check of a way to lose
+     * state that the user has asked for, and makes the exit code 8. */
     HF_DOCTOR_NOTE,
     HF_DOCTOR_OMITTED,
+    HF_DOCTOR_NOT_CHECKED,
 };
 
 /* The texts of a check, for --list and for the report. */
@@ -69,6 +71,7 @@ struct hf_doctor_finding {
     const struct hf_doctor_check *check;
     enum hf_doctor_state state;
     bool is_summarised;
+    bool is_not_checked;
     char seen[HF_DOCTOR_TEXT_MAX];
     /* The setting to change or the command to run; "" when there is nothing to
      * do. */
@@ -136,6 +139,8 @@ void hf_doctor_find(struct hf_doctor *doctor, const char *id, enum hf_doctor_sta
     hf_doctor_find(doctor, id, HF_DOCTOR_FAIL, change, __VA_ARGS__)
 #define hf_doctor_not_asked(doctor, id, ...) \
     hf_doctor_find(doctor, id, HF_DOCTOR_SKIPPED, NULL, __VA_ARGS__)
+#define hf_doctor_not_checked(doctor, id, ...) \
+    hf_doctor_find(doctor, id, HF_DOCTOR_NOT_CHECKED, NULL, "not checked: " __VA_ARGS__)
 #define hf_doctor_note(doctor, id, ...) \
     hf_doctor_find(doctor, id, HF_DOCTOR_NOTE, NULL, __VA_ARGS__)
 #define hf_doctor_omit(doctor, id, ...) \

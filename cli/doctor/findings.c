@@ -137,7 +137,7 @@ const struct hf_doctor_check hf_doctor_checks[] = {
      "without a standby, the jobs are down until a JobManager is restarted"},
     {"flink.checkpoint-dir", "the checkpoint directory is shared and persistent",
      "a job is restored by other processes than those that wrote its checkpoint"},
-    {"flink.lifecycle", "no lifecycle rule deletes or archives checkpoints or HA files",
+    {"flink.lifecycle", "no lifecycle rule deletes or archives checkpoints, savepoints or HA files",
      "job graphs, incremental state and the checkpoints of stopped jobs are old, but still needed"},
     {"flink.versions", "the bucket of the checkpoints does not keep old versions indefinitely",
      "every subsumed checkpoint stays billed, and no cleanup frees its space"},
@@ -299,8 +299,9 @@ void hf_doctor_find(struct hf_doctor *doctor, const char *id, enum hf_doctor_sta
     *finding = (struct hf_doctor_finding){
         .check = check_of(id),
         .state = state == HF_DOCTOR_NOTE      ? HF_DOCTOR_OK
-                 : state == HF_DOCTOR_OMITTED ? HF_DOCTOR_SKIPPED
+                 : state >= HF_DOCTOR_OMITTED ? HF_DOCTOR_SKIPPED
                                               : state,
+        .is_not_checked = state == HF_DOCTOR_NOT_CHECKED,
         .is_summarised = state == HF_DOCTOR_OK || state == HF_DOCTOR_OMITTED};
     va_start(args, seen);
     vsnprintf(finding->seen, sizeof finding->seen, seen, args);

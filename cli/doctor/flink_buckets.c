@@ -39,26 +39,33 @@ void hf_doctor_flink_buckets(struct hf_doctor *d, const struct hf_flink_conf *co
     struct hf_error err = {0};
     char checkpoints[URI_SIZE];
     char ha[URI_SIZE];
+    char savepoints[URI_SIZE];
 
     hf_assert(config != NULL);
     *config = *d->config;
     uri_of(&r, checkpoint_dir(&r), checkpoints);
     uri_of(&r, is_none(ha_type(conf)) ? NULL : storage_dir(&r), ha);
+    uri_of(&r, savepoint_dir(&r), savepoints);
     const bool is_wanted = hf_doctor_wants(d, "flink.lifecycle") ||
                            hf_doctor_wants(d, "flink.versions") ||
                            hf_doctor_wants(d, "flink.soft-delete");
-    if (is_wanted && (hf_doctor_may_be_bucket(checkpoints) || hf_doctor_may_be_bucket(ha)) &&
+    if (is_wanted &&
+        (hf_doctor_may_be_bucket(checkpoints) || hf_doctor_may_be_bucket(ha) ||
+         hf_doctor_may_be_bucket(savepoints)) &&
         (hf_flink_access_of(conf, hf_text_or(d->object, d->cli->opt.flink_conf), &access, &err) !=
              HF_OK ||
          hf_flink_access_apply(access, config, &err) != HF_OK)) {
-        hf_doctor_not_asked(d, "flink.lifecycle", "not checked: %s", err.text);
-        hf_doctor_not_asked(d, "flink.versions", "not checked: %s", err.text);
-        hf_doctor_not_asked(d, "flink.soft-delete", "not checked: %s", err.text);
+        hf_doctor_not_checked(d, "flink.lifecycle", "%s", err.text);
+        hf_doctor_not_checked(d, "flink.versions", "%s", err.text);
+        hf_doctor_not_checked(d, "flink.soft-delete", "%s", err.text);
         return;
     }
     hf_doctor_lifecycle(d, "flink.lifecycle", checkpoints, config);
     if (hf_doctor_may_be_bucket(ha) && strcmp(ha, checkpoints) != 0)
         hf_doctor_lifecycle(d, "flink.lifecycle", ha, config);
+    if (hf_doctor_may_be_bucket(savepoints) && strcmp(savepoints, checkpoints) != 0 &&
+        strcmp(savepoints, ha) != 0)
+        hf_doctor_lifecycle(d, "flink.lifecycle", savepoints, config);
     hf_doctor_versions(d, "flink.versions", checkpoints, config, false);
     hf_doctor_soft_delete(d, "flink.soft-delete", checkpoints, config);
 }

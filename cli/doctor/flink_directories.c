@@ -158,7 +158,7 @@ static void check_place(const struct rules *r, struct directory dir)
             "%.300s is a local directory; this is safe only if it is mounted on every host",
             dir.uri);
     else if (verdict.rank == IS_NOT_CHECKED)
-        hf_doctor_not_asked(r->d, r->id, "not checked: %.200s %s", dir.uri, verdict.text);
+        hf_doctor_not_checked(r->d, r->id, "%.200s %s", dir.uri, verdict.text);
     else
         hf_doctor_find(r->d, r->id,
                        verdict.rank == IS_LOST    ? HF_DOCTOR_FAIL

@@ -34,9 +34,7 @@ static const char *missing_option(const struct rules *r)
         setting_get(r, NAMES("execution.checkpointing.dir", "state.checkpoints.dir",
                              "state.backend.fs.checkpointdir")) == NULL)
         return "this upgradeMode requires state.checkpoints.dir";
-    if (job == HF_FLINK_JOB_SAVEPOINT &&
-        setting_get(r, NAMES("execution.checkpointing.savepoint-dir", "state.savepoints.dir",
-                             "savepoints.state.backend.fs.dir")) == NULL)
+    if (job == HF_FLINK_JOB_SAVEPOINT && savepoint_dir(r) == NULL)
         return "upgradeMode: savepoint requires state.savepoints.dir";
     if (!has_ha(r) && r->deployment->jobmanagers > 1)
         return "standby JobManagers require high-availability.type";

@@ -71,8 +71,7 @@ static void check_restart(const struct rules *r)
     const bool retains = hf_flink_retains_on_failure(r);
 
     if (s.kind == UNKNOWN)
-        hf_doctor_not_asked(r->d, r->id, "not checked: the restart strategy '%.100s' is not known",
-                            s.type);
+        hf_doctor_not_checked(r->d, r->id, "the restart strategy '%.100s' is not known", s.type);
     else if (s.kind == DISABLED)
         hf_doctor_fail(r->d, r->id,
                        is_before(r, 117) ? "restart-strategy: exponential-delay"

@@ -110,6 +110,12 @@ static inline const char *checkpoint_dir(const struct rules *r)
     return renamed_get(r, "execution.checkpointing.dir", "state.checkpoints.dir");
 }
 
+static inline const char *savepoint_dir(const struct rules *r)
+{
+    return setting_get(r, NAMES("execution.checkpointing.savepoint-dir", "state.savepoints.dir",
+                                "savepoints.state.backend.fs.dir"));
+}
+
 /* Whether a job can run out of restart attempts, and whether its checkpoints outlast its failure. */
 bool hf_flink_restarts_are_limited(const struct rules *r);
 bool hf_flink_retains_on_failure(const struct rules *r);

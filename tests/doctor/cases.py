@@ -64,13 +64,14 @@ class DoctorTest(unittest.TestCase):
         done = subprocess.run(self.command("-o", "json", *arguments), capture_output=True, text=True, timeout=300, check=False,
                               env={"PATH": os.environ["PATH"], "HOME": str(self.work), "no_proxy": "127.0.0.1", "AWS_EC2_METADATA_DISABLED": "true",
                                    **(env or {})})
-        self.assertIn(done.returncode, (0, 1, 2), done.stderr)
+        self.assertIn(done.returncode, (0, 1, 2, 8), done.stderr)
         self.assertTrue(done.stdout, done.stderr)
         found = Found(done.returncode, json.loads(done.stdout))
         states = [entry["state"] for entry in found.checks]
         for state in ("OK", "WARN", "FAIL", "SKIPPED"):
             self.assertEqual(found.answer[state.lower()], states.count(state))
         self.assertEqual(found.code == 2, "FAIL" in states, found.checks)
+        self.assertTrue(found.code != 8 or any(entry["seen"].startswith("not checked") for entry in found.checks), found.checks)
         for entry in found.checks:
             self.assertTrue(entry["seen"] and entry["why"], entry)
             if entry["state"] in BAD and entry["id"] != "store.open":

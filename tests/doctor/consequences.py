@@ -92,7 +92,9 @@ class Consequences:
                 (rule(transition(90, "GLACIER") + transition(30, "STANDARD_IA")), "FAIL", "archives the files in s3://state/checkpoints after 90"),
                 (rule(prefix("checkpoints/old/") + EXPIRES), "WARN", "some files"), (rule(prefix("checkpoints-old/") + EXPIRES), "OK", ""),
                 (rule(EXPIRES, "Disabled") + rule(transition(30, "GLACIER_IR")), "OK", ""),
-                (rule("<Filter><Tag><Key>a</Key><Value>b</Value></Tag></Filter>" + EXPIRES), "OK", ""),
+                (rule("<Filter><Tag><Key>a</Key><Value>b</Value></Tag></Filter>" + EXPIRES), "WARN", "if they have the tag a"),
+                (rule("<Filter><And><Prefix>logs/</Prefix><Tag><Key>a</Key><Value>b</Value></Tag></And></Filter>" + EXPIRES), "OK", ""),
+                (rule("<Filter><ObjectSizeLessThan>9</ObjectSizeLessThan></Filter>" + EXPIRES), "FAIL", "depending on their size"),
                 (rule(NONCURRENT + "<Expiration><ExpiredObjectDeleteMarker>true</ExpiredObjectDeleteMarker></Expiration>"), "OK", ""),
                 (ACCESS_DENIED, "SKIPPED", "not checked: s3://state/: the credentials lack s3:GetLifecycleConfiguration"),
                 (error(501, "NotImplemented"), "SKIPPED", "not checked"), (Response(200, b"<html><p>Sign in</p></html>"), "SKIPPED", "not checked")):
@@ -103,12 +105,26 @@ class Consequences:
                          {"state.checkpoints.dir": "s3p://state/_entropy_/checkpoints", "s3.entropy.key": "_entropy_"}):
             self.only(self.look({**options, **spelling}), "flink.lifecycle", "FAIL")
 
+    def test_a_lifecycle_rule_deletes_savepoints(self):
+        for key in "state.savepoints.dir", "execution.checkpointing.savepoint-dir":
+            options = {**SOUND, **self.s3(rule(prefix("saved/") + EXPIRES)), key: "s3://archive/saved"}
+            self.only(self.look(options), "flink.lifecycle", "FAIL", "s3://archive/saved")
+
+    def test_the_exit_code_is_8_if_a_requested_consequence_was_not_checked(self):
+        for options, only, code in ((self.s3(), "flink", 0), (self.s3(ACCESS_DENIED), "flink", 8), (self.s3(None, ACCESS_DENIED), "flink", 8),
+                                    (self.s3(ACCESS_DENIED), "flink.ha-type", 0), (self.s3(error(501, "NotImplemented")), "flink", 0),
+                                    ({}, "flink", 0), ({}, "flink.lifecycle", 8), ({"restart-strategy.type": "custom"}, "flink", 8),
+                                    ({**self.s3(ACCESS_DENIED), "restart-strategy.type": "none"}, "flink", 2)):
+            self.assertEqual(self.look({**SOUND, **options}, only=only).code, code, (options, only))
+        self.assertEqual(self.look([kube("Service", "other")], name="service.yaml").code, 8)
+
     @breaks("flink.versions")
     def test_n15_a_versioned_checkpoint_bucket_grows(self):
         keeps_one = NONCURRENT.replace("</NoncurrentDays>", "</NoncurrentDays><NewerNoncurrentVersions>1</NewerNoncurrentVersions>")
         for versioning, rules, state, words in (
                 ("Enabled", None, "WARN", "no lifecycle rule"), ("Enabled", rule(prefix("logs/") + NONCURRENT), "WARN", ""), ("Enabled", rule(keeps_one), "WARN", ""),
                 ("Enabled", ACCESS_DENIED, "WARN", "its lifecycle rules cannot"), ("Enabled", rule(NONCURRENT), "OK", "after 1 day(s)"), ("Suspended", None, "OK", ""),
+                ("Enabled", rule("<Filter><ObjectSizeGreaterThan>131072</ObjectSizeGreaterThan></Filter>" + NONCURRENT), "WARN", "no lifecycle rule expires all"),
                 ("", None, "OK", ""), (ACCESS_DENIED, None, "SKIPPED", "s3:GetBucketVersioning")):
             self.only(self.look({**SOUND, **self.s3(rules, versioning)}), "flink.versions", state, words)
 

@@ -189,7 +189,7 @@ class Typed(unittest.TestCase):
 
     def test_the_help_of_doctor_has_its_exit_codes(self):
         codes = dict(re.findall(r"(?m)^  (\d+) +(.*)", self.cli("doctor", "--help").split("Exit codes:")[1]))
-        self.assertEqual(set(codes), {"0", "1", "2"})
+        self.assertEqual(set(codes), {"0", "1", "2", "8"})
         self.assertIn("a check failed", codes["2"])
         self.cli("doctor", "--only", "daemon", endpoint="127.0.0.1:1", code=2)
 
