@@ -2,11 +2,13 @@
 
 #include "base/log.h"
 #include "base/memory.h"
+#include "daemon/daemon_parts.h"
 #include "door/server/kerberos.h"
 #include "loop/clock.h"
 #include "loop/listen.h"
 #include "rpc/access.h"
 #include "door/proxy/proxy.h"
+#include "store/runs.h"
 
 #include <string.h>
 
@@ -72,10 +74,21 @@ static struct hf_keyspace journal_confirmed(void *arg, uint64_t *out_revision)
     return door->service->ops->confirmed(door->service, out_revision);
 }
 
+/* A job has ended. An application cluster exits within seconds, and only its REST API shows why. */
+static void on_put(void *service, struct hf_bytes key)
+{
+    struct hf_cluster_ref cluster;
+
+    if (hf_runs_notice_key(key, &cluster))
+        hf_observer_poll_now(hf_daemon_of(service)->observer, cluster.path);
+}
+
 static void journal_submit(void *arg, struct hf_submission *submission)
 {
     struct hf_zookeeper_port *door = arg;
 
+    if (submission->txn != NULL && !submission->is_routine)
+        hf_txn_each_put(submission->txn, on_put, door->service);
     submission->arg = &door->done;
     door->service->ops->submit(door->service, submission);
 }

@@ -459,6 +459,18 @@ static void merge_counts(struct merge *m, struct hf_observed_merged *out)
     }
 }
 
+void hf_observed_job_give_up(struct hf_keyspace ks, const struct hf_cluster_ref *ref,
+                             const char *job, uint64_t wall_ms, struct hf_txn *txn)
+{
+    struct hf_observed_job record;
+
+    if (!hf_observed_job_get(ks, ref, job, &record) ||
+        hf_observed_state_is_final(hf_observed_state_of(&record)))
+        return;
+    state_note(&record, HF_OBSERVED_GONE, wall_ms);
+    job_put(ks, ref, job, &record, txn);
+}
+
 enum hf_status hf_observed_merge(struct hf_keyspace ks, const struct hf_cluster_ref *ref,
                                  const char *job, const struct hf_observed_look *look,
                                  struct hf_txn *txn, struct hf_observed_merged *out,

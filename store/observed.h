@@ -178,6 +178,10 @@ enum hf_status hf_observed_merge(struct hf_keyspace ks, const struct hf_cluster_
                                  const char *job, const struct hf_observed_look *look,
                                  struct hf_txn *txn, struct hf_observed_merged *out,
                                  struct hf_error *err);
+/* Gives a job that has not ended, and whose HA metadata is deleted, the state HF_OBSERVED_GONE. Its history
+ * stays, and a later look can change the state again. */
+void hf_observed_job_give_up(struct hf_keyspace ks, const struct hf_cluster_ref *ref,
+                             const char *job, uint64_t wall_ms, struct hf_txn *txn);
 /* Makes room for `more` checkpoints that are about to be added, up to checkpoints_max for the
  * cluster. Takes from the job that has most: its oldest first, savepoints last. Each job keeps at
  * least one. Of too many jobs, the one that ended first is forgotten.

@@ -145,6 +145,22 @@ bool hf_runs_newest(struct hf_keyspace ks, const char *cluster_path, const char 
     return hf_runs_newest_ended(ks, cluster_path, job, out);
 }
 
+bool hf_runs_unused(struct hf_keyspace ks, const char *cluster_path, struct hf_job_run *run)
+{
+    struct hf_job_run before;
+    struct hf_walk walk;
+
+    hf_walk_init(&walk, ks, hf_runs_key(HF_RUNS_ENDED, cluster_path, run->unused_job).text, "/");
+    while (run->unused_job[0] != '\0' && hf_walk_step(&walk)) {
+        if (hf_runs_decode(&walk.entry, NULL, &before) && before.started_ms < run->started_ms &&
+            hf_bytes_equal(hf_runs_state_left(&before), run->unused_path)) {
+            *run = before;
+            return true;
+        }
+    }
+    return false;
+}
+
 bool hf_runs_named(struct hf_keyspace ks, const char *cluster_path, struct hf_bytes name,
                    char out[HF_JOB_ID_SIZE])
 {
@@ -241,6 +257,12 @@ bool hf_runs_notice_is(struct hf_keyspace ks, const char *cluster_path, const ch
 
     return hf_key_get(ks, hf_runs_key(HF_RUNS_NOTICES, cluster_path, job).text, &entry) &&
            notice_is(entry.value, kind, wall_ms);
+}
+
+bool hf_runs_notice_key(struct hf_bytes key, struct hf_cluster_ref *out_cluster)
+{
+    return hf_bytes_start_with(key, HF_BYTES_OF_STRING(HF_RUNS_NOTICES)) &&
+           key_parse(key, out_cluster, (char[HF_JOB_ID_SIZE]){0});
 }
 
 bool hf_runs_notice_cluster_next(struct hf_keyspace ks, struct hf_cluster_ref *ref)

@@ -7,7 +7,7 @@
  *   /runs/notices/<k>/<job>          the job's newest run needs attention
  *
  * Like events (store/events.h), records outlive their cluster, count toward no quota, and join the
- * transaction of the change that they describe. They never decide a recovery or a deletion.
+ * transaction of the change that they describe. They never decide a recovery, or whether a file is needed.
  *
  * store/catalog_runs.h, store/observed_runs.h and znode/history.h write them. */
 #ifndef HF_STORE_RUNS_H
@@ -41,7 +41,11 @@ enum hf_run_origin {
     HF_ORIGIN_STATE = 2,
     HF_ORIGIN_NO_PATH = 3, /* the job graph has no restore path, and the job has not started yet */
 };
-enum hf_notice_kind { HF_NOTICE_FAILED = 1, HF_NOTICE_STARTED_EMPTY = 2 };
+enum hf_notice_kind {
+    HF_NOTICE_FAILED = 1,
+    HF_NOTICE_STARTED_EMPTY = 2,
+    HF_NOTICE_END_UNSEEN = 3, /* an observed job has ended, and no poll has shown how */
+};
 
 struct hf_run_snapshot {
     uint64_t id;
@@ -100,6 +104,10 @@ void hf_runs_walk(struct hf_walk *walk, struct hf_keyspace ks, bool is_ended, co
 bool hf_runs_decode(const struct hf_entry *entry, struct hf_cluster_ref *out_cluster,
                     struct hf_job_run *out);
 
+/* Of a run that has started empty: moves *run to the run whose state it has left unused. False: there is no
+ * record of it. */
+bool hf_runs_unused(struct hf_keyspace ks, const char *cluster_path, struct hf_job_run *run);
+
 /* Whether Flink has deleted the run's last checkpoint at the end of the run. */
 bool hf_runs_checkpoint_is_deleted(const struct hf_job_run *run);
 /* The newest state that the run is known to leave. Empty: none. No file is checked. */
@@ -118,6 +126,8 @@ bool hf_runs_notice_cluster_next(struct hf_keyspace ks, struct hf_cluster_ref *r
 /* Advances `job` to the cluster's next job for which hf_runs_notice_is holds. Begin with "". */
 bool hf_runs_notice_next(struct hf_keyspace ks, const char *cluster_path, enum hf_notice_kind kind,
                          uint64_t wall_ms, char job[HF_JOB_ID_SIZE]);
+/* Whether the key is that of a notice. */
+bool hf_runs_notice_key(struct hf_bytes key, struct hf_cluster_ref *out_cluster);
 /* Deletes the notices of a job, or with "" those of the cluster. */
 void hf_runs_notices_delete(struct hf_keyspace ks, const char *cluster_path, const char *job,
                             struct hf_txn *txn);
@@ -135,6 +145,8 @@ struct hf_run_edit {
     bool (*exists)(const struct hf_run_edit *edit, const char *job);
     const void *arg;
     struct hf_job_run run;
+    /* Set with HF_RUN_UNKNOWN for a notice HF_NOTICE_END_UNSEEN. */
+    bool may_have_failed;
     /* private */
     char name[HF_RUNS_TEXT_MAX + 1];
     char path[HF_RUNS_PATH_MAX + 1];

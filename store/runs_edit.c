@@ -31,6 +31,12 @@ static bool had_state(const struct hf_job_run *run)
 
 /* -------------------------------------------------------------------------- predecessors */
 
+/* job-started-empty tells the user to cancel the job. */
+static bool was_corrected(const struct hf_job_run *run)
+{
+    return run->status == HF_RUN_CANCELED && run->ended_ms < run->started_ms + HF_RUNS_NOTICE_MS;
+}
+
 /* The operator starts a job without state only if its resource requests that. */
 void hf_runs_follow(struct hf_job_run *run, const struct hf_job_run *before)
 {
@@ -42,7 +48,7 @@ void hf_runs_follow(struct hf_job_run *run, const struct hf_job_run *before)
     if (left.size > 0 || (has_failed && had_state(before))) {
         memcpy(run->unused_job, before->job, sizeof run->unused_job);
         run->unused_path = left;
-    } else if (has_failed && before->unused_job[0] != '\0') {
+    } else if ((has_failed || was_corrected(before)) && before->unused_job[0] != '\0') {
         memcpy(run->unused_job, before->unused_job, sizeof run->unused_job);
         run->unused_path = before->unused_path;
     }
@@ -57,7 +63,7 @@ static void failures_resolve(struct hf_run_edit *edit)
     hf_walk_init(&walk, edit->ks, hf_runs_key(HF_RUNS_NOTICES, edit->cluster_path, "").text, "");
     while (hf_walk_step(&walk) && has_room(edit)) {
         if (hf_value_read(walk.entry.value, hf_notice_fields, &notice) &&
-            notice.kind == HF_NOTICE_FAILED && notice.name == name)
+            notice.kind != HF_NOTICE_STARTED_EMPTY && notice.name == name)
             hf_txn_delete(edit->txn, hf_key_of(walk.prefix, "%s", walk.rest).text);
     }
 }
@@ -172,19 +178,32 @@ static struct hf_bytes without_scheme(struct hf_bytes path)
     return path;
 }
 
-/* Whether the run continues the job in that cluster. Many clusters can have one job ID. */
+static bool is_yarn_application(const char *cluster_path)
+{
+    return strncmp(strrchr(cluster_path, '/'), "/application_", strlen("/application_")) == 0;
+}
+
+/* Whether the run takes the place of the job in that cluster, and is no clone of it. On YARN, each
+ * submission has a new cluster ID, so there a start from the job's newest state counts too. */
 static bool continues(const struct hf_run_edit *edit, const char *cluster_path)
 {
     struct hf_bytes directory = snapshot_directory(edit->run.restored_from);
     struct hf_job_run failed;
 
-    return strcmp(cluster_path, edit->cluster_path) == 0 ||
-           (hf_runs_newest(edit->ks, cluster_path, edit->run.previous_job, &failed) &&
-            (has_savepoint(&failed, last_segment(directory)) ||
-             hf_bytes_equal(without_scheme(failed.checkpoint.path), without_scheme(directory))));
+    if (!hf_runs_newest(edit->ks, cluster_path, edit->run.previous_job, &failed) ||
+        !hf_bytes_equal(failed.name, edit->run.name))
+        return false;
+    if (strcmp(cluster_path, edit->cluster_path) == 0)
+        return true;
+    struct hf_bytes left = hf_runs_state_left(&failed);
+    if (left.size == 0)
+        left = failed.checkpoint.path;
+    return is_yarn_application(edit->cluster_path) &&
+           ((has_savepoint(&failed, last_segment(directory)) &&
+             hf_bytes_equal(left, failed.savepoint.path)) ||
+            hf_bytes_equal(without_scheme(left), without_scheme(directory)));
 }
 
-/* On YARN, each submission has a new cluster ID, so the whole namespace is searched. */
 static void previous_resolve(struct hf_run_edit *edit, const char *range)
 {
     const char *job = edit->run.previous_job;
@@ -194,7 +213,8 @@ static void previous_resolve(struct hf_run_edit *edit, const char *range)
     for (int i = 0; i < SEARCH_MAX && hf_runs_notice_cluster_next(edit->ks, &cluster) &&
                     strncmp(cluster.path, range, strlen(range)) == 0 && has_room(edit);
          i++) {
-        if (hf_runs_notice_is(edit->ks, cluster.path, job, HF_NOTICE_FAILED, 0) &&
+        if ((hf_runs_notice_is(edit->ks, cluster.path, job, HF_NOTICE_FAILED, 0) ||
+             hf_runs_notice_is(edit->ks, cluster.path, job, HF_NOTICE_END_UNSEEN, 0)) &&
             continues(edit, cluster.path))
             hf_runs_notices_delete(edit->ks, cluster.path, job, edit->txn);
     }
@@ -292,7 +312,10 @@ static void notice_update(const struct hf_run_edit *edit, const struct hf_job_ru
     } else if (run->status == HF_RUN_OPEN && starts_empty(run)) {
         if (!starts_empty(stored))
             notice_put(edit, HF_NOTICE_STARTED_EMPTY, HF_RUNS_NOTICE_MS);
-    } else if (is_new || starts_empty(stored)) {
+    } else if (edit->may_have_failed) {
+        notice_put(edit, HF_NOTICE_END_UNSEEN, HF_RUNS_FAILURE_MS);
+    } else if (is_new || starts_empty(stored) ||
+               (stored->status == HF_RUN_UNKNOWN && run->status != HF_RUN_UNKNOWN)) {
         hf_runs_notices_delete(edit->ks, edit->cluster_path, run->job, edit->txn);
     }
 }

@@ -213,7 +213,19 @@ static bool run_edit_init(const struct history *h, const struct hf_flink_path *j
     return hf_bytes_text(job->id, out_id, HF_JOB_ID_SIZE);
 }
 
-/* The znodes do not show how a job ends. Flink deletes its graph in every case. */
+static bool author_leads(const struct history *h, const struct hf_flink_path *job)
+{
+    char text[HF_ZNODE_PATH_MAX + 1];
+    struct hf_znode_node node;
+    bool waits;
+    const struct hf_bytes latch = hf_flink_node_find(h->before, job, HF_FLINK_LATCH, text, &node);
+
+    return latch.size > 0 && h->author->session != 0 &&
+           hf_flink_latch_first(h->before, latch, 0, &waits) == h->author->session;
+}
+
+/* The znodes do not show how a job ends. Flink deletes its graph in every case. A JobManager of the
+ * operator outlives its job, so a poll will show the end. */
 static void graph_changed(struct history *h, const struct hf_flink_path *job, bool is_created)
 {
     struct hf_znode_node counter;
@@ -229,6 +241,7 @@ static void graph_changed(struct history *h, const struct hf_flink_path *job, bo
             hf_flink_node_get(h->before, job, HF_FLINK_COUNTER, &counter) ? counter.puts : 1;
         hf_runs_save(&edit);
     } else if (hf_runs_open(&edit, id) && edit.run.source != HF_RUN_OF_PLUGIN) {
+        edit.may_have_failed = edit.run.life_ms != 0 && edit.run.owner == 0 && author_leads(h, job);
         hf_runs_abandon(&edit, id);
     }
 }

@@ -16,7 +16,11 @@
 #include <stdio.h>
 #include <string.h>
 
-enum { AGE_MS_MIN = 60 * 1000 }; /* no checkpoint counts as old before */
+enum {
+    AGE_MS_MIN = 60 * 1000,    /* no checkpoint counts as old before */
+    END_UNSEEN_MS = 30 * 1000, /* a late poll may still show the end */
+    EMPTY_STARTS_MAX = 16,     /* in a row that an alert looks back */
+};
 
 /* A job's newest checkpoint seen, and the interval in which they come. */
 struct tracked {
@@ -351,12 +355,48 @@ static void failure_report(struct hf_job_alerts *s, const char *path, const stru
         has_state ? " " : "", has_state ? run->job : "");
 }
 
-static void empty_start_report(struct hf_job_alerts *s, const char *path,
+static void unseen_end_report(struct hf_job_alerts *s, const char *path,
+                              const struct hf_job_run *run)
+{
+    if (run->status == HF_RUN_UNKNOWN && run->flags.has_checkpoint &&
+        run->ended_ms + END_UNSEEN_MS <= s->service->ops->wall_ms(s->service))
+        hf_alerts_set(s->alerts, true, HF_ALERT_JOB_FAILED,
+                      &(struct hf_alert_labels){.path = path, .job = run->job}, HF_ALERT_WARNING,
+                      "the job has ended, and may have failed: its JobManager exited before it "
+                      "reported the final status. Unless the job was stopped or has finished, run "
+                      "`holdfast recover %s %s`",
+                      hf_cluster_label(path).text, run->job);
+}
+
+/* The state that was left before the first of several empty starts. Empty: the previous run is not one
+ * of them. */
+static struct hf_bytes state_before_empty_starts(struct hf_keyspace ks, const char *path,
+                                                 struct hf_job_run run)
+{
+    struct hf_bytes state = {0};
+
+    for (int i = 0;
+         i < EMPTY_STARTS_MAX && hf_runs_unused(ks, path, &run) && run.origin == HF_ORIGIN_EMPTY;
+         i++)
+        state = run.unused_path.size > 0 ? run.unused_path : state;
+    return state;
+}
+
+static void empty_start_report(struct hf_job_alerts *s, struct hf_keyspace ks, const char *path,
                                const struct hf_job_run *run)
 {
     const struct hf_alert_labels labels = {.path = path, .job = run->job};
+    const struct hf_bytes earlier = state_before_empty_starts(ks, path, *run);
+    const bool has_left = run->unused_path.size > 0;
 
-    if (run->unused_path.size == 0)
+    if (earlier.size > 0)
+        hf_alerts_set(s->alerts, true, HF_ALERT_STARTED_EMPTY, &labels, HF_ALERT_WARNING,
+                      "the job has started without state, as its previous run had. If that is a "
+                      "mistake, cancel the job. The state before the empty starts is %.*s%s%.*s",
+                      (int)earlier.size, (const char *)earlier.data,
+                      has_left ? "; the previous run left " : "", (int)run->unused_path.size,
+                      has_left ? (const char *)run->unused_path.data : "");
+    else if (!has_left)
         hf_alerts_set(s->alerts, true, HF_ALERT_STARTED_EMPTY, &labels, HF_ALERT_WARNING,
                       "the job has started without state. Its previous run, job %s, has failed "
                       "and left no checkpoint",
@@ -373,11 +413,15 @@ static void check_notices(struct hf_job_alerts *s, struct hf_keyspace ks, const 
     uint64_t wall_ms = s->service->ops->wall_ms(s->service);
     struct hf_job_run run;
 
-    for (enum hf_notice_kind kind = HF_NOTICE_FAILED; kind <= HF_NOTICE_STARTED_EMPTY; kind++) {
+    for (enum hf_notice_kind kind = HF_NOTICE_FAILED; kind <= HF_NOTICE_END_UNSEEN; kind++) {
         char job[HF_JOB_ID_SIZE] = "";
         while (hf_runs_notice_next(ks, path, kind, wall_ms, job)) {
-            if (hf_runs_newest(ks, path, job, &run))
-                (kind == HF_NOTICE_FAILED ? failure_report : empty_start_report)(s, path, &run);
+            if (!hf_runs_newest(ks, path, job, &run))
+                continue;
+            if (kind == HF_NOTICE_STARTED_EMPTY)
+                empty_start_report(s, ks, path, &run);
+            else
+                (kind == HF_NOTICE_FAILED ? failure_report : unseen_end_report)(s, path, &run);
         }
     }
 }

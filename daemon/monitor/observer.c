@@ -440,7 +440,7 @@ static void chain_end(struct hf_observer_cluster *c)
 {
     struct hf_observer *o = c->observer;
     uint64_t now = hf_clock_now_ms();
-    uint64_t next = c->list_at;
+    uint64_t next = c->is_urgent ? now : c->list_at;
 
     c->step = HF_OBSERVER_IDLE;
     c->current = NULL;
@@ -467,6 +467,13 @@ static void chain_fail(struct hf_observer_cluster *c, const char *why)
     if (c->failures == 0)
         hf_log_warn("observe.silent", "namespace=%s cluster=%s url=%s error=%s", c->ns, c->name,
                     hf_log_quote(c->url).text, hf_log_quote(why).text);
+    /* An application cluster can exit between the list of its jobs and their checkpoints. */
+    for (size_t i = 0; c->failures == 0 && i < c->job_count; i++) {
+        struct hf_observer_job *job = c->jobs[i];
+        const struct hf_observed_look look = look_of(job, job->state);
+        if (job->ended_at != 0 && !job->is_final && job->missing_since == 0)
+            job_record(c, job, &look);
+    }
     c->failures++;
     c->observer->failures++;
     hf_free(c->error);
@@ -841,6 +848,20 @@ static void cluster_discovered(void *arg, const char *ns, const char *name, cons
     kick_soon(o);
 }
 
+void hf_observer_poll_now(struct hf_observer *o, const char *cluster_path)
+{
+    bool is_known;
+    size_t at = hf_observer_place(o, cluster_path, &is_known);
+    struct hf_observer_cluster *c = is_known ? o->clusters[at] : NULL;
+
+    if (c == NULL || !c->is_wanted)
+        return;
+    c->is_urgent = true;
+    if (c->step == HF_OBSERVER_IDLE)
+        hf_schedule_set(&o->due, &c->next, hf_clock_now_ms() - hf_observer_overdue_ms(o) - 1);
+    kick_soon(o);
+}
+
 /* A cluster with a request under way is dropped by the next discovery. */
 static void cluster_drop_if_gone(struct hf_observer *o, size_t at)
 {
@@ -934,10 +955,11 @@ static void chain_start(struct hf_observer_chain *chain, struct hf_observer_clus
     c->chain = chain;
     c->current = NULL;
     c->turn_at = hf_clock_now_ms();
-    if (c->failures == 0 && c->list_at > c->turn_at) {
+    if (c->failures == 0 && c->list_at > c->turn_at && !c->is_urgent) {
         c->step = HF_OBSERVER_CHECKPOINTS;
         chain_next(c);
     } else {
+        c->is_urgent = false;
         cluster_request(c, HF_OBSERVER_LIST, "/jobs/overview");
     }
 }

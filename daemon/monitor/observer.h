@@ -41,6 +41,8 @@ void hf_observer_close(struct hf_observer *observer);
 /* New reference: state of the cluster at its last look, for GET /v1/observed. NULL: the
  * cluster is not observed, or no memory. cluster_path: "/clusters/<ns>/<cluster>". */
 json_t *hf_observer_live(const struct hf_observer *o, const char *cluster_path);
+/* Has the cluster's jobs listed before all other polls. */
+void hf_observer_poll_now(struct hf_observer *o, const char *cluster_path);
 bool hf_observer_watches(const struct hf_observer *o, const char *cluster_path);
 /* How far the recorded checkpoints of a job can lag behind its JobManager. False: the lag is
  * unknown, because the polls fail or are late. */

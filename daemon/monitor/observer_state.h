@@ -108,6 +108,7 @@ struct hf_observer_cluster {
     const char *source; /* see hf_observer_found_cb */
     bool is_wanted;     /* found by the last discovery */
     uint64_t discovery; /* the last one that found it */
+    bool is_urgent;     /* its jobs are to be listed at once */
     bool is_recorded;   /* its URL and version have been submitted to the store */
     enum hf_observer_step step;
     /* The job that the step is about; NULL: none, as while the jobs are listed. Only a list can

@@ -330,6 +330,15 @@ static void health_of_ended_application(struct hf_job_view *view)
                                                       : "The YARN application has finished";
 }
 
+/* The observed history keeps a failure for longer than its alert lasts. */
+static bool is_past_failure(const struct hf_job_view *view)
+{
+    const struct hf_job_cluster *c = view->cluster;
+
+    return view->status == HF_STATUS_FAILED && view->result == HF_RUN_FAILED &&
+           !hf_runs_notice_is(c->ks, c->ref.path, view->id, HF_NOTICE_FAILED, wall_ms(c));
+}
+
 static void health_of_status(struct hf_job_view *view)
 {
     const struct hf_job_cluster *c = view->cluster;
@@ -386,7 +395,8 @@ static void health_compute(struct hf_job_view *view)
 {
     const struct hf_job_cluster *c = view->cluster;
     const struct hf_service_ops *ops = c->service->ops;
-    bool has_ended = view->status == HF_STATUS_ENDING || view->status == HF_STATUS_ENDED;
+    bool has_ended = view->status == HF_STATUS_ENDING || view->status == HF_STATUS_ENDED ||
+                     is_past_failure(view);
     bool is_critical = false;
 
     if (hf_yarn_has_ended(c->yarn) && !has_ended && view->status != HF_STATUS_FAILED) {
@@ -395,7 +405,8 @@ static void health_compute(struct hf_job_view *view)
     }
     view->health = HF_HEALTH_INACTIVE;
     view->health_reason = "";
-    health_of_status(view);
+    if (!is_past_failure(view))
+        health_of_status(view);
     if (!has_ended)
         health_of_recovery(view);
     if (view->health == HF_HEALTH_CRITICAL)
