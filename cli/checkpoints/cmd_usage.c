@@ -39,7 +39,7 @@ static const char *undo_of(const struct hf_cli *cli, const struct hf_survey_dire
 
     if (d->run[0] == '\0')
         return NULL;
-    snprintf(out, COMMAND_SIZE + 64, "holdfast gc undo %.40s %s", d->run,
+    snprintf(out, COMMAND_SIZE + 64, "holdfast undo %.40s %s", d->run,
              hf_cli_trash_arguments(cli, "folder", d->run_folder, arguments));
     return out;
 }

@@ -407,7 +407,7 @@ static void print_run(struct hf_gc_tree *t, const char *id, const struct hf_gc_d
                  hf_cli_bytes((json_int_t)done->bytes, bytes),
                  trash ? "moved to the trash" : "deleted");
     if (trash && done->files > 0)
-        hf_cli_print(cli->out, "to undo, run: holdfast gc undo %s %s\n", id, folder);
+        hf_cli_print(cli->out, "to undo, run: holdfast undo %s %s\n", id, folder);
     hf_cli_space_print(cli, &space);
 }
 

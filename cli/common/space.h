@@ -24,7 +24,7 @@ struct hf_cli_space {
 };
 
 enum { HF_CLI_TRASH_ARGUMENTS_SIZE = 4 * HF_GC_FILES_PATH_MAX };
-/* Writes "--OPTION FOLDER" for a suggested `gc undo` or `gc purge`, with the options by which this
+/* Writes "--OPTION FOLDER" for a suggested `undo` or `gc purge`, with the options by which this
  * command has reached that storage. Returns `out`. */
 const char *hf_cli_trash_arguments(const struct hf_cli *cli, const char *option, const char *folder,
                                    char out[HF_CLI_TRASH_ARGUMENTS_SIZE]);

@@ -576,7 +576,7 @@ static enum hf_status empty_trash(struct hf_collect_task *task, struct hf_gc_tar
         return status;
     return hf_error_set(&task->err, HF_CONFLICT,
                         "a job needs a file in the trash of run %s. Restore the file with "
-                        "`holdfast gc undo %s --folder %.*s`",
+                        "`holdfast undo %s --folder %.*s`",
                         purge.needed.id, purge.needed.id,
                         (int)(strrchr(task->root, '/') - task->root), task->root);
 }

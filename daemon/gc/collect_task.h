@@ -72,7 +72,7 @@ struct hf_collect_discard {
 /* What a task has done, and what it has found. */
 struct hf_collect_result {
     bool trash;       /* the files were moved to the trash, as in every sweep */
-    char plan_id[40]; /* for `holdfast gc undo`; "" when no plan was kept */
+    char plan_id[40]; /* for `holdfast undo`; "" when no plan was kept */
     uint64_t files;   /* deleted or moved */
     uint64_t bytes;   /* of those files */
     uint64_t to_go;   /* files that the plan names for deletion */

@@ -254,7 +254,7 @@ static enum hf_status trash_purge(struct survey_task *task, struct hf_gc_store *
         return status;
     return hf_error_set(err, HF_CONFLICT,
                         "a job needs a file in the trash of run %s. Restore the file with "
-                        "`holdfast gc undo %s --folder %.300s`",
+                        "`holdfast undo %s --folder %.300s`",
                         purge.needed.id, purge.needed.id, task->survey->uri);
 }
 
