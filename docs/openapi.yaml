@@ -3157,6 +3157,7 @@ paths:
               required: [plan]
               properties:
                 plan: {type: string}
+                files: {type: object, additionalProperties: true, description: A note of the client that is stored with the entry.}
               additionalProperties: false
       responses:
         '200':
@@ -3238,6 +3239,7 @@ paths:
               required: [plan]
               properties:
                 plan: {type: string}
+                files: {type: object, additionalProperties: true, description: A note of the client that is stored with the entry.}
               additionalProperties: false
       responses:
         '200':
@@ -3308,6 +3310,7 @@ paths:
                   namespace: {type: string}
                   cluster: {type: string}
                   storage_dir: {type: string}
+                  files: {type: object, additionalProperties: true, description: The note of the deletion.}
                   jobs:
                     type: array
                     description: The unfinished jobs that have a graph.
@@ -3353,6 +3356,7 @@ paths:
                   namespace: {type: string}
                   cluster: {type: string}
                   storage_dir: {type: string}
+                  files: {type: object, additionalProperties: true, description: The note of the deletion.}
                   jobs:
                     type: array
                     description: The unfinished jobs that have a graph.

@@ -2,6 +2,7 @@
 
 #include "base/mutant.h"
 #include "store/catalog_parts.h"
+#include "store/observed.h"
 #include "store/quota.h"
 #include "store/runs.h"
 
@@ -378,6 +379,18 @@ static void entry_put(struct hf_edit e, const char *job, const char *id, uint64_
     hf_value_put(e.txn, marker_key(e.ref->path, id).text, deletion_fields, &deletion, hf_nobody);
 }
 
+/* Without their HA metadata, these jobs would be listed in their last observed state. */
+static void observed_jobs_end(struct hf_edit e, const char *job, uint64_t wall_ms)
+{
+    struct hf_walk walk;
+
+    for (hf_observed_walk_jobs(&walk, e.ks, e.ref); hf_walk_step(&walk);) {
+        if ((job[0] == '\0' || strcmp(job, walk.rest) == 0) &&
+            has_data(e.ks, e.ref->path, walk.rest))
+            hf_observed_job_give_up(e.ks, e.ref, walk.rest, wall_ms, e.txn);
+    }
+}
+
 enum hf_status hf_catalog_delete(struct hf_edit e, const char *job, const char *id,
                                  uint64_t wall_ms)
 {
@@ -407,6 +420,7 @@ enum hf_status hf_catalog_delete(struct hf_edit e, const char *job, const char *
         ended_payloads_drop(e, job);
     data_move(e, e.ref->path, set_key(id).text, job);
     entry_put(e, job, id, wall_ms);
+    observed_jobs_end(e, job, wall_ms);
     hf_runs_notices_delete(e.ks, e.ref->path, job, e.txn);
     return hf_catalog_finish(e);
 }
@@ -496,5 +510,6 @@ enum hf_status hf_catalog_deletion_undo(struct hf_edit e, const char *id, bool *
     hf_txn_delete(e.txn, set.text);
     hf_txn_delete(e.txn, hf_key_of("/trash/", "%s", id).text);
     hf_txn_delete(e.txn, marker_key(e.ref->path, id).text);
+    hf_deletion_files_delete(e.ks, id, e.txn);
     return hf_catalog_finish(e);
 }

@@ -32,6 +32,13 @@ enum hf_status hf_deletion_plan(struct hf_edit e, const char *job, char out_id[3
 enum hf_status hf_catalog_delete(struct hf_edit e, const char *job, const char *id,
                                  uint64_t wall_ms);
 
+/* The client's note of the files that it moves to the storage's trash with this entry. The daemon does not
+ * interpret it, and deletes it with the entry. */
+enum { HF_DELETION_FILES_BYTES_MAX = 64 * 1024 };
+bool hf_deletion_files_get(struct hf_keyspace ks, const char *id, struct hf_bytes *out);
+void hf_deletion_files_put(struct hf_txn *txn, const char *id, struct hf_bytes files);
+void hf_deletion_files_delete(struct hf_keyspace ks, const char *id, struct hf_txn *txn);
+
 /* Whether the trash entry is a deletion. If so, out_job receives its job. */
 bool hf_deletion_get(struct hf_keyspace ks, const char *cluster_path, const char *id,
                      char out_job[HF_JOB_ID_SIZE]);

@@ -7,6 +7,7 @@
  *   /trash/<id>              cluster, job and time
  *   /trash/<id>/graph        what was at <c>/graphs/<job>
  *   /trash/<id>/job/…        what was at <c>/jobs/<job>/… */
+#include "store/catalog_deletion.h"
 #include "store/catalog_parts.h"
 
 #include <inttypes.h>
@@ -194,6 +195,32 @@ enum hf_status hf_catalog_cluster_delete(struct hf_edit e, const char *trash_id,
     return hf_catalog_finish(e);
 }
 
+static const struct hf_field files_fields[] = {{HF_FIELD_REST, 0, sizeof(struct hf_bytes)}, {0}};
+
+/* It is outside the entry, where an older version's undo would leave it as a stray key. */
+static struct hf_key files_key(const char *id)
+{
+    return hf_key_of("/trash-files/", "%s", id);
+}
+
+bool hf_deletion_files_get(struct hf_keyspace ks, const char *id, struct hf_bytes *out)
+{
+    return hf_value_get(ks, files_key(id).text, files_fields, out);
+}
+
+void hf_deletion_files_put(struct hf_txn *txn, const char *id, struct hf_bytes files)
+{
+    hf_value_put(txn, files_key(id).text, files_fields, &files, hf_nobody);
+}
+
+void hf_deletion_files_delete(struct hf_keyspace ks, const char *id, struct hf_txn *txn)
+{
+    struct hf_entry entry;
+
+    if (hf_key_get(ks, files_key(id).text, &entry))
+        hf_txn_delete(txn, files_key(id).text);
+}
+
 enum hf_status hf_catalog_trash_restore(struct hf_edit e, const char *trash_id)
 {
     struct hf_trash_info info;
@@ -251,6 +278,7 @@ void hf_catalog_trash_purge(struct hf_keyspace ks, const char *trash_id, struct 
         job_outlives(ks, hf_key_of("/trash/", "%s/job", trash_id).text, info.cluster, info.job,
                      txn);
     }
+    hf_deletion_files_delete(ks, trash_id, txn);
     hf_txn_delete(txn, trash.text);
     hf_txn_delete_prefix(txn, hf_key_of("/trash/", "%s/", trash_id).text);
 }

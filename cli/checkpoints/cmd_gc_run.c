@@ -5,6 +5,7 @@
  *   2. Read every _metadata, and classify every file             maintenance/sweep/planning.h
  *   3. Store the plan durably, and ask for confirmation
  *   4. Move or delete each file, with an audit line              maintenance/executor/apply.h */
+#include "cli/checkpoints/delete_series.h"
 #include "cli/checkpoints/delete_target.h"
 #include "cli/checkpoints/gc_folders.h"
 #include "cli/checkpoints/gc_plan.h"
@@ -78,7 +79,7 @@ static int tell_run(struct hf_gc_cli_plan *p, const char *id, const struct hf_gc
                      done->changed);
     hf_cli_space_print(p->cli, &space);
     if (trash && done->files > 0)
-        hf_cli_print(out, "to undo, run: holdfast gc undo %s %s\n", id, folder);
+        hf_cli_print(out, "to undo, run: holdfast undo %s %s\n", id, folder);
     return 0;
 }
 
@@ -320,6 +321,17 @@ static int delete_checkpoint(struct hf_cli *cli, struct hf_cli_checkpoint *c)
 
 static int run_delete(struct hf_cli *cli)
 {
+    const struct hf_cli_options *opt = &cli->opt;
+    struct hf_error err = {0};
+
+    if (hf_cli_names_series(cli))
+        return hf_cli_delete_series(cli);
+    if ((opt->min_age.given || opt->unclaimed || opt->to_config != NULL) &&
+        hf_cli_unused(cli, &err, "--%s for a checkpoint",
+                      opt->min_age.given ? "min-age"
+                      : opt->unclaimed   ? "unclaimed"
+                                         : "to-config") != HF_OK)
+        return hf_cli_fail(&err);
     return hf_cli_checkpoint_run(cli, delete_checkpoint);
 }
 
@@ -365,10 +377,12 @@ const struct hf_cli_command hf_command_checkpoints_delete = {
     .description =
         "DIR is the path or URI of the checkpoint. Shared files remain until the next `gc run`. "
         "A checkpoint that a job retains for recovery is refused, and so is CLUSTER JOB ID. The "
-        "newest checkpoint of a job requires --ended, unless the job's HA service is named.",
+        "newest checkpoint of a job requires --ended, unless the job's HA service is named. If DIR "
+        "is a job's mirror-… directory, all its restore points move to the trash; that requires "
+        "--ended, and is refused if a job uses them.",
     .run = run_delete,
     .options = HF_CLI_CHECKPOINT_OPTIONS HF_CLI_HA_SOURCE
-    "state-dir holdfast all-namespaces ended delete rate apply",
+    "state-dir holdfast all-namespaces ended delete rate apply min-age unclaimed to-config",
     .outputs = "json name",
     .changes = true,
     .confirms = true,
@@ -378,12 +392,20 @@ const struct hf_cli_command hf_command_checkpoints_delete = {
               {"all-namespaces", .needs = "kubernetes kubeconfig context"},
               {"ended",
                .help =
-                   "confirm that the job has ended, so that its newest checkpoint can be deleted"}},
+                   "confirm that the job has ended, so that its newest checkpoint can be deleted"},
+              {"min-age",
+               .help = "keep restore points if the job has a younger checkpoint (default: 1h)"},
+              {"unclaimed", .help = "confirm that no job uses a restore point that was claimed, or "
+                                    "whose source cannot be searched"},
+              {"to-config", .help = "holdfastd configuration file for the mirror's storage, if "
+                                    "--config describes that of the job"}},
     .examples = {{"checkpoints delete /checkpoints/JOB_ID/chk-16",
-                  "Show the files, and ask for confirmation"}},
+                  "Show the files, and ask for confirmation"},
+                 {"checkpoints delete /mirror/mirror-JOB_ID-KEY --ended",
+                  "Delete the restore points of an ended job"}},
     .exits = {{4, "the cluster, job or checkpoint does not exist"},
               {5,
                "the checkpoint is pinned, retained or the newest of its job, a recorded HA service "
-               "is not named, or another run holds the lock"},
+               "is not named, restore points may be in use, or another run holds the lock"},
               {8, "a source cannot be read"}},
 };

@@ -1,4 +1,5 @@
 /* `holdfast gc undo`: restores the files of a GC run from the trash. */
+#include "cli/checkpoints/file_removal.h"
 #include "cli/checkpoints/gc_runs.h"
 #include "cli/common/command.h"
 #include "cli/common/confirm.h"
@@ -37,7 +38,15 @@ int hf_gc_undo(struct hf_cli *cli, const struct hf_gc_runs *runs)
     struct hf_error err = {0};
     struct hf_gc_undone undone = {0};
     struct hf_gc_evidence evidence = {0};
+    json_auto_t *note = hf_cli_retirement_note(&runs->target->store, runs->id);
 
+    if (note != NULL && cli->opt.folder == NULL && cli->opt.job_folder == NULL &&
+        cli->opt.ha_folder == NULL)
+        return hf_cli_refuse(
+            HF_INVALID,
+            "this run is part of the deletion of a cluster. To undo all of it, "
+            "run `holdfast undo %.32s`; for the files of one directory, add --folder",
+            hf_cli_text(note, "trash", "ID"));
     enum hf_status status = hf_gc_evidence_open(cli, runs->folder, &evidence, &err);
     if (status == HF_OK)
         status = undo_run(cli, runs, &evidence.storages, &undone, &err);

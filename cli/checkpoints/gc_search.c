@@ -4,6 +4,7 @@
 #include "base/memory.h"
 #include "base/text.h"
 #include "base/uri.h"
+#include "cli/checkpoints/file_removal.h"
 #include "cli/common/flink_access.h"
 #include "cli/common/output.h"
 #include "cli/common/settings.h"
@@ -94,11 +95,14 @@ static enum hf_status on_run(void *arg, const struct hf_gc_history *run)
         return HF_OK;
     json_object_set_new_nocheck(s->listed, text, json_true());
     hf_date_parse(run->head.created, &at_ms);
+    json_t *note = hf_cli_retirement_note(&r->store, run->id);
     json_array_append_new(
-        s->list, json_pack("{s:s, s:s, s:s?, s:n, s:s, s:I}", "id", run->id, "what", "gc run",
-                           "job", job != NULL && !run->head.inside ? job + 1 : NULL, "cluster",
-                           "folder", hf_uri_canonical(folder, text, sizeof text) ? text : folder,
-                           "at_ms", (json_int_t)at_ms));
+        s->list, json_pack("{s:s, s:s, s:s?, s:n, s:s, s:I, s:o*}", "id",
+                           hf_cli_text(note, "trash", run->id), "what",
+                           note != NULL ? "cluster files" : "gc run", "job",
+                           job != NULL && !run->head.inside ? job + 1 : NULL, "cluster", "folder",
+                           hf_uri_canonical(folder, text, sizeof text) ? text : folder, "at_ms",
+                           (json_int_t)at_ms, "files", note));
     return HF_OK;
 }
 

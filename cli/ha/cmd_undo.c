@@ -152,7 +152,8 @@ const struct hf_cli_command hf_command_undo = {
         "rejected. "
         "The undo of a clean-up, repair or import asks for confirmation.",
     .run = undo_run,
-    .options = HF_CLI_DAEMON HF_UNDO_REPAIR_OPTIONS "to rewrite job-folder folder ha-folder",
+    .options =
+        HF_CLI_DAEMON HF_UNDO_REPAIR_OPTIONS "to rewrite job-folder folder ha-folder to-config",
     .outputs = "json",
     .ignored = "changelog-folder standalone",
     .changes = true,
@@ -163,6 +164,8 @@ const struct hf_cli_command hf_command_undo = {
               {"namespace",
                .help = "refuse unless the archive or trash entry is of this namespace"},
               {"to", .help = "the target of the import, if ARCHIVE is the exported archive"},
+              {"to-config",
+               .help = "holdfastd configuration file for the mirror of a deleted cluster"},
               {"folder", .excludes = "ha-folder"},
               {"ha-folder", .excludes = "storage-dir",
                .help = "the high-availability.storageDir directory of `gc run --ha-folder`"}},
@@ -170,7 +173,8 @@ const struct hf_cli_command hf_command_undo = {
                  {"undo 20261223T171500Z-04d2", "Undo the operation"}},
     .exits = {{4, "the ID is unknown, or its archive is on another host"},
               {5,
-               "a name is in use again, the cluster has run since, or the source of an import "
+               "a name is in use again, the cluster has run since or has expired, or the source of "
+               "an import "
                "cannot recover a job, or Flink's user is locked out"},
               {8,
                "a directory is not mounted here, a restored job or checkpoint was not checked, or "

@@ -180,7 +180,8 @@ static int trash_undo(struct hf_cli *cli, struct hf_undo_record *record)
 {
     struct hf_error err = {0};
 
-    return check_options(cli, "an entry of the daemon's trash", "namespace config", &err) == HF_OK
+    return check_options(cli, "an entry of the daemon's trash",
+                         "namespace config to-config state-dir folder", &err) == HF_OK
                ? hf_cli_trash_restore(cli, record->id)
                : hf_cli_fail(&err);
 }

@@ -4,6 +4,7 @@
 #include "cli/common/confirm.h"
 #include "cli/common/names.h"
 #include "cli/common/output.h"
+#include "cli/service/retired_files.h"
 #include "cli/service/trash.h"
 #include "cli/service/trash_check.h"
 
@@ -83,6 +84,8 @@ static int dry_run(struct hf_cli *cli, const json_t *entry)
         .scope = hf_cli_cluster_cell(entry, cluster)};
     int code = hf_cli_dry_run(cli, &change);
     fflush(cli->out);
+    if (code == 0 && json_object_get(plan, "files") != NULL)
+        return hf_cli_retired_files_restore(cli, json_object_get(plan, "files"));
     return code != 0 ? code
                      : verdict_exit(cli, plan,
                                     hf_cli_trash_check(cli, hf_cli_text(entry, "id", ""), plan));
@@ -99,25 +102,41 @@ bool hf_cli_trash_id_is_valid(const char *id)
     return strlen(id) == ID_DIGITS && strspn(id, "0123456789abcdef") == ID_DIGITS;
 }
 
-int hf_cli_trash_restore(struct hf_cli *cli, const char *id)
+/* The files of a retired cluster stay in the storage's trash after its entry has expired. */
+static int restore_only_files(struct hf_cli *cli, const char *id, const struct hf_error *err)
 {
-    char path[HF_CLI_PATH_MAX];
-    struct hf_error err;
-    json_auto_t *entry = NULL;
-    json_auto_t *done = NULL;
+    json_auto_t *note = err->status == HF_NOT_FOUND && cli->opt.namespace_ == NULL
+                            ? hf_cli_retired_files_find(cli, id)
+                            : NULL;
 
-    if (!hf_cli_trash_id_is_valid(id))
-        return hf_cli_refuse(HF_NOT_FOUND, "unknown ID '%.100s'; `holdfast undo` lists the IDs",
-                             id);
-    if ((cli->opt.dry_run || cli->opt.namespace_ != NULL) &&
-        entry_find(cli, id, &entry, &err) != HF_OK)
-        return hf_cli_fail(&err);
-    if (cli->opt.dry_run)
-        return dry_run(cli, entry);
-    snprintf(path, sizeof path, "/v1/trash/%s/restore", id);
-    struct hf_cli_request request = {.method = "POST", .path = path};
-    if (hf_cli_send(cli, &request, &done, &err) != HF_OK)
-        return hf_cli_fail(&err);
+    if (note == NULL)
+        return hf_cli_fail(err);
+    const int code = hf_cli_retired_files_restore(cli, note);
+    const int own = hf_cli_refuse(
+        HF_CONFLICT,
+        "the cluster's HA metadata is no longer in the daemon's trash. Unless an earlier undo has "
+        "restored it, it has expired (trash.keep); `holdfast recover NAME` then shows how to start "
+        "each job from the restored files");
+    return code != 0 ? code : own;
+}
+
+static enum hf_status check_options(const struct hf_cli *cli, const json_t *note,
+                                    struct hf_error *err)
+{
+    const struct hf_cli_options *opt = &cli->opt;
+    const char *unused = opt->folder != NULL      ? "folder"
+                         : note != NULL           ? NULL
+                         : opt->to_config != NULL ? "to-config"
+                         : opt->state_dir != NULL ? "state-dir"
+                                                  : NULL;
+
+    return unused != NULL
+               ? hf_cli_unused(cli, err, "--%s for an entry of the daemon's trash", unused)
+               : HF_OK;
+}
+
+static int report_restored(struct hf_cli *cli, const char *id, const json_t *done)
+{
     const char *job = hf_cli_text(done, "job", NULL);
     enum hf_restorability verdict = hf_cli_trash_check(cli, id, done);
     bool is_recovered =
@@ -137,6 +156,40 @@ int hf_cli_trash_restore(struct hf_cli *cli, const char *id)
                      is_recovered ? "; the next leader recovers it" : "");
     fflush(cli->out);
     return verdict_exit(cli, done, verdict);
+}
+
+/* The files return first, so that no JobManager finds the HA metadata without them. */
+int hf_cli_trash_restore(struct hf_cli *cli, const char *id)
+{
+    char path[HF_CLI_PATH_MAX];
+    struct hf_error err;
+    json_auto_t *entry = NULL;
+    json_auto_t *plan = NULL;
+    json_auto_t *done = NULL;
+    int code = 0;
+
+    if (!hf_cli_trash_id_is_valid(id))
+        return hf_cli_refuse(HF_NOT_FOUND, "unknown ID '%.100s'; `holdfast undo` lists the IDs",
+                             id);
+    if ((cli->opt.dry_run || cli->opt.namespace_ != NULL) &&
+        entry_find(cli, id, &entry, &err) != HF_OK)
+        return restore_only_files(cli, id, &err);
+    snprintf(path, sizeof path, "/v1/trash/%s/restore", id);
+    const enum hf_status status = hf_cli_get(cli, path, &plan, &err);
+    const json_t *note = json_object_get(plan, "files");
+    if (status == HF_UNAVAILABLE || (status == HF_OK && check_options(cli, note, &err) != HF_OK))
+        return hf_cli_fail(&err);
+    if (cli->opt.dry_run)
+        return dry_run(cli, entry);
+    if (note != NULL)
+        code = hf_cli_retired_files_restore(cli, note);
+    struct hf_cli_request request = {.method = "POST", .path = path};
+    if (hf_cli_send(cli, &request, &done, &err) != HF_OK)
+        return restore_only_files(cli, id, &err);
+    if (note == NULL && json_object_get(done, "files") != NULL)
+        code = hf_cli_retired_files_restore(cli, json_object_get(done, "files"));
+    const int verdict = report_restored(cli, id, done);
+    return code != 0 ? code : verdict;
 }
 
 static int clusters_undo(struct hf_cli *cli)

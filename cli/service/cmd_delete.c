@@ -1,14 +1,18 @@
 /* `holdfast clusters delete` and `jobs delete`. The daemon makes the plan, and deletes only if
  * the plan's ID still describes its data (store/catalog_deletion.h). */
+#include "base/memory.h"
+#include "cli/checkpoints/file_removal.h"
 #include "cli/common/client.h"
 #include "cli/common/command.h"
 #include "cli/common/confirm.h"
 #include "cli/common/follow_up.h"
+#include "cli/common/ha_sources.h"
 #include "cli/common/job_names.h"
 #include "cli/common/list.h"
 #include "cli/common/names.h"
 #include "cli/common/output.h"
 #include "cli/common/table.h"
+#include "cli/service/retire.h"
 #include "cli/service/yarn_check.h"
 
 #include <string.h>
@@ -81,6 +85,15 @@ static void print_plan(struct hf_cli *cli, const json_t *plan, const char *clust
         hf_cli_print(cli->out, "also deleted: application %s\n", json_string_value(each));
     json_array_foreach(json_object_get(plan, "quarantines"), i, each)
         hf_cli_print(cli->out, "also deleted: quarantine %s\n", json_string_value(each));
+    if (cli->opt.with_files) {
+        hf_cli_print(cli->out, "\n");
+        hf_cli_file_sets_print(cli, json_object_get(plan, "files"));
+        hf_cli_print(cli->out,
+                     "\nThe HA metadata stays in the daemon's trash for %s (trash.keep), and the "
+                     "files stay in the storage's trash until you purge it.\n",
+                     duration_text(hf_json_int(plan, "keep_ms"), keep));
+        return;
+    }
     hf_cli_print(cli->out,
                  "\nThe HA metadata stays in the daemon's trash for %s (trash.keep), and its files "
                  "are protected.\n"
@@ -162,52 +175,106 @@ static const char *owner_warning(struct hf_cli *cli, struct hf_error *out)
     return out->text;
 }
 
-static int delete_run(struct hf_cli *cli)
+/* False: stop with *out_code. */
+static bool confirm(struct hf_cli *cli, json_t *plan, struct hf_cli_retirement *retirement,
+                    int *out_code)
 {
-    char path[HF_CLI_PATH_MAX + 64];
+    const struct hf_cli_change files =
+        retirement != NULL ? hf_cli_retirement_change(retirement) : (struct hf_cli_change){0};
+    const size_t jobs = json_array_size(json_object_get(plan, "jobs"));
+    const bool is_job = cli->args[1] != NULL;
     char name[HF_CLI_CELL_SIZE];
-    char body[64];
-    struct hf_error err;
     struct hf_error owner;
-    json_auto_t *plan = NULL;
-    json_auto_t *done = NULL;
-    bool is_job = cli->args[1] != NULL;
-    bool is_json = cli->output == HF_CLI_JSON;
-    int code;
 
-    if (plan_get(cli, path, &plan, &err) != HF_OK || hf_cli_yarn_check(cli, plan, &err) != HF_OK)
-        return hf_cli_fail(&err);
     hf_cli_cluster_name(cli, cli->args[0], name);
-    if (!is_json && !cli->opt.quiet)
+    if (cli->output != HF_CLI_JSON && !cli->opt.quiet)
         print_plan(cli, plan, name, is_job);
     bool resubmits = is_job && (json_is_true(json_object_get(plan, "application")) ||
                                 json_array_size(json_object_get(plan, "applications")) > 0);
     const struct hf_cli_change change = {
         .action = is_job ? "Move to the trash" : "Move the cluster to the trash",
-        .count = json_array_size(json_object_get(plan, "jobs")),
+        .count = jobs,
         .unit = "job",
         .scope = name,
         .warnings = {resubmits ? "the cluster runs an application. If its main() submits the job "
                                  "again, the job starts without these checkpoints"
                                : NULL,
-                     json_array_size(json_object_get(plan, "jobs")) > 0 ? owner_warning(cli, &owner)
-                                                                        : NULL}};
-    if (!hf_cli_confirm(cli, &change, &code)) {
-        json_object_set_new(plan, "dry_run", json_true());
-        return code == 0 && is_json ? hf_cli_print_json(cli, plan) : code;
-    }
-    snprintf(body, sizeof body, "{\"plan\":\"%.32s\"}", hf_cli_text(plan, "plan", ""));
-    struct hf_cli_request request = {.method = "POST", .path = path, .body = body};
-    if (hf_cli_send(cli, &request, &done, &err) != HF_OK)
-        return hf_cli_fail(&err);
-    json_object_update(plan, done);
-    if (is_json)
-        return hf_cli_print_json(cli, plan);
-    hf_cli_print(cli->out, "moved to the trash; to undo, run: holdfast undo %s",
-                 hf_cli_text(done, "trash", ""));
-    hf_cli_access_print(cli, HF_ACCESS_DAEMON, cli->out);
-    return 0;
+                     jobs > 0 ? owner_warning(cli, &owner) : NULL, files.warnings[0],
+                     files.warnings[1]},
+        .next = files.count > 0 ? &files : NULL};
+    if (hf_cli_confirm(cli, &change, out_code))
+        return true;
+    json_object_set_new(plan, "dry_run", json_true());
+    if (*out_code == 0 && cli->output == HF_CLI_JSON)
+        *out_code = hf_cli_print_json(cli, plan);
+    return false;
 }
+
+static void print_undo(struct hf_cli *cli, const char *id, bool has_files)
+{
+    hf_auto_buf struct hf_buf option = HF_BUF(HF_CLI_ACCESS_SIZE);
+
+    hf_cli_location_add(&option, "to-config", has_files ? cli->opt.to_config : NULL);
+    hf_cli_print(cli->out, "moved to the trash; to undo, run: holdfast undo %s%.*s", id,
+                 (int)option.size, option.size > 0 ? (const char *)option.data : "");
+    hf_cli_access_print(cli, HF_ACCESS_DAEMON | (has_files ? HF_ACCESS_STORAGE : 0u), cli->out);
+    fflush(cli->out);
+}
+
+static int perform(struct hf_cli *cli, const char *path, json_t *plan,
+                   struct hf_cli_retirement *retirement)
+{
+    const char *id = hf_cli_text(plan, "plan", "");
+    json_auto_t *done = NULL;
+    json_t *note = NULL;
+    struct hf_error err = {0};
+
+    if (retirement != NULL && hf_cli_retirement_begin(retirement, id, &note, &err) != HF_OK)
+        return hf_cli_fail(&err);
+    json_auto_t *fields = json_pack("{s:s, s:O*}", "plan", id, "files", note);
+    hf_auto_free char *body = json_dumps(fields, JSON_COMPACT);
+    const struct hf_cli_request request = {.method = "POST", .path = path, .body = body};
+    if (hf_cli_send(cli, &request, &done, &err) != HF_OK) {
+        if (note != NULL)
+            hf_cli_retirement_abandon(retirement);
+        return hf_cli_fail(&err);
+    }
+    json_object_update(plan, done);
+    const enum hf_status status =
+        note != NULL ? hf_cli_retirement_perform(retirement, plan, &err) : HF_OK;
+    const int code = cli->output == HF_CLI_JSON ? hf_cli_print_json(cli, plan) : 0;
+    if (cli->output != HF_CLI_JSON)
+        print_undo(cli, hf_cli_text(done, "trash", ""), note != NULL);
+    return status == HF_OK ? code : hf_cli_end(status, &err);
+}
+
+static int delete_run(struct hf_cli *cli)
+{
+    char path[HF_CLI_PATH_MAX + 64];
+    struct hf_cli_retirement *retirement = NULL;
+    struct hf_error err = {0};
+    json_auto_t *plan = NULL;
+    int code = 0;
+
+    enum hf_status status = plan_get(cli, path, &plan, &err);
+    if (status == HF_OK)
+        status = hf_cli_yarn_check(cli, plan, &err);
+    if (status == HF_OK && cli->opt.with_files)
+        status = hf_cli_retirement_plan(cli, &retirement, &err);
+    if (status == HF_OK && retirement != NULL)
+        json_object_set_new(plan, "files", hf_cli_retirement_json(retirement));
+    if (status == HF_OK && confirm(cli, plan, retirement, &code))
+        code = perform(cli, path, plan, retirement);
+    if (status == HF_OK && code == 0 && retirement != NULL)
+        status = hf_cli_retirement_check(retirement, &err);
+    hf_cli_retirement_close(retirement);
+    return status == HF_OK ? code : hf_cli_end(status, &err);
+}
+
+#define WITH_FILES(option)            \
+    {                                 \
+        option, .needs = "with-files" \
+    }
 
 const struct hf_cli_command hf_command_clusters_delete = {
     .name = "clusters delete",
@@ -216,21 +283,51 @@ const struct hf_cli_command hf_command_clusters_delete = {
     .description =
         "Deletes the jobs, applications, results and quarantines of a cluster that uses the "
         "plugin, so that the next JobManager with this cluster-id starts empty. All JobManagers of "
-        "the cluster must have stopped. Retained checkpoints are not deleted. `holdfast undo ID` "
-        "restores the cluster until trash.keep has passed.",
+        "the cluster must have stopped. With --with-files, its checkpoints, JARs and restore "
+        "points move to the storage's trash, except those that another job uses. Savepoints are "
+        "kept. `holdfast undo ID` "
+        "restores the cluster and its files until trash.keep has passed.",
     .run = delete_run,
-    .options = HF_CLI_DAEMON "namespace standalone",
+    .options = HF_CLI_DAEMON HF_CLI_HA_SOURCE
+    "namespace standalone with-files mirror config to-config state-dir storage unclaimed unrelated",
+    .has_ha_source = true,
+    .repeats_from = true,
+    .rules =
+        {HF_CLI_HA_SOURCE_RULES,
+         HF_CLI_YARN_RULE,
+         {"with-files",
+          .help = "also move the cluster's checkpoints, JARs and restore points to the trash"},
+         {"to-config", .needs = "with-files",
+          .help = "holdfastd configuration file for the mirror's storage (default: that of the "
+                  "checkpoints)"},
+         {"unclaimed", .needs = "with-files",
+          .help =
+              "confirm that no job uses the files of a checkpoint or restore point that is gone"},
+         WITH_FILES("mirror"),
+         WITH_FILES("config"),
+         WITH_FILES("flink-conf"),
+         WITH_FILES("state-dir"),
+         WITH_FILES("storage"),
+         WITH_FILES("unrelated"),
+         WITH_FILES("from"),
+         WITH_FILES("in"),
+         WITH_FILES("kubernetes"),
+         WITH_FILES("kubeconfig"),
+         WITH_FILES("context"),
+         WITH_FILES("zookeeper")},
     .outputs = "wide json",
     .changes = true,
     .confirms = true,
-    .rules = {HF_CLI_YARN_RULE},
     .examples = {{"clusters delete flink/orders --dry-run", "Show the jobs that would be deleted"},
-                 {"clusters delete flink/orders", "Delete the cluster"}},
+                 {"clusters delete flink/orders", "Delete the cluster"},
+                 {"clusters delete flink/orders --with-files", "Delete it with its state"}},
     .exits = {{4, "the cluster is not registered, or is already deleted"},
               {5,
-               "a JobManager has a session, the YARN application has not ended, or the cluster has "
-               "changed since the plan"},
-              {8, "the end of the YARN application was not checked"}},
+               "a JobManager has a session, the YARN application has not ended, the cluster or its "
+               "files have changed since the plan, or a recorded HA service is not named"},
+              {8,
+               "the end of the YARN application was not checked, a source cannot be read, or files "
+               "were kept because a directory or checkpoint cannot be read"}},
 };
 
 const struct hf_cli_command hf_command_jobs_delete = {

@@ -5,6 +5,7 @@
 #include "base/date.h"
 #include "base/memory.h"
 #include "base/mutant.h"
+#include "base/uri.h"
 #include "maintenance/executor/batch.h"
 #include "maintenance/executor/history.h"
 #include "maintenance/executor/pins.h"
@@ -49,10 +50,10 @@ static enum hf_status locate(const struct hf_executor_run *run, const struct hf_
                             run->id, file->uri);
     if (file->directory == NULL)
         return HF_OK;
-    status = hf_files_by_uri_find(storages, file->directory, &files, directory, err);
+    status = hf_files_by_uri_find_to_list(storages, file->directory, &files, directory, err);
     if (status != HF_OK)
         return status;
-    size_t size = strlen(directory);
+    size_t size = hf_path_size(directory, 0);
     if (files == out->files && strncmp(out->path, directory, size) == 0 && out->path[size] == '/')
         out->base = size;
     return HF_OK; /* otherwise a symbolic link leads out of the directory */
@@ -225,6 +226,16 @@ static bool add_line(struct hf_buf *lines, json_t *line)
     return is_added;
 }
 
+static json_t *head_of(const struct hf_executor_run *run, const struct group *group)
+{
+    char created[HF_GC_TIME_SIZE];
+
+    hf_date_text(hf_clock_wall_ms(), HF_DATE_RFC3339, created, sizeof created);
+    return json_pack("{s:s, s:s, s:[s], s:b, s:b}", "plan", run->id, "created", created, "roots",
+                     group->directory[0] != '\0' ? group->directory : "/", "trash", true, "inside",
+                     true);
+}
+
 /* Adds the pending files that an earlier attempt has not recorded. */
 static enum hf_status write_plan(struct trashing *t)
 {
@@ -232,7 +243,6 @@ static enum hf_status write_plan(struct trashing *t)
     const struct group *group = t->group;
     hf_auto_buf struct hf_buf lines = HF_BUF(CONTENT_MAX);
     json_auto_t *planned = json_object();
-    char created[HF_GC_TIME_SIZE];
     struct hf_gc_plan_state state;
     struct hf_gc_plan_head head;
     struct location at;
@@ -244,14 +254,10 @@ static enum hf_status write_plan(struct trashing *t)
     if (state.undone || state.purging || state.purged)
         return hf_error_set(t->err, HF_CONFLICT, "run %s was already %s in %.300s", run->id,
                             state.undone ? "undone" : "purged", group->directory);
-    hf_date_text(hf_clock_wall_ms(), HF_DATE_RFC3339, created, sizeof created);
     if (state.is_local || state.is_remote)
         status = hf_gc_plan_read(&group->store, run->id, &head, on_planned, planned, t->err);
     else
-        is_written = add_line(
-            &lines, json_pack("{s:s, s:s, s:[s], s:b, s:b}", "plan", run->id, "created", created,
-                              "roots", group->directory[0] != '\0' ? group->directory : "/",
-                              "trash", true, "inside", true));
+        is_written = add_line(&lines, head_of(run, group));
     for (size_t k = 0; status == HF_OK && is_written && k < group->count; k++) {
         size_t i = group->members[k];
         status = locate(run, &t->files[i], &at, t->err);
@@ -331,7 +337,9 @@ static enum hf_status trash_pending(struct trashing *t)
                                  .directories = &directory,
                                  .directory_count = 1,
                                  .affects_pins = true,
-                                 .covers_many_jobs = true,
+                                 .covers_many_jobs = !t->run->is_mirror,
+                                 .has_no_misplaced_files = t->run->is_mirror,
+                                 .searches_storage = t->run->is_mirror,
                                  .dry_run = t->run->dry_run};
     struct hf_gc_batch *batch =
         hf_gc_batch_new(group->store.files, !t->run->is_archived, false, 0, on_trashed, t);
@@ -398,6 +406,36 @@ enum hf_status hf_executor_trash(const struct hf_executor_run *run, struct hf_ex
     if (entries == NULL)
         return hf_error_set(err, HF_NO_MEMORY, "out of memory");
     return each_group(run, files, count, trash_group, &t, err);
+}
+
+enum hf_status hf_executor_begin(const struct hf_executor_run *run, const char *directory,
+                                 const char *name, const char *content, struct hf_error *err)
+{
+    hf_auto_buf struct hf_buf lines = HF_BUF(CONTENT_MAX);
+    char uri[HF_GC_FILES_PATH_MAX];
+    struct group group = {.count = 0};
+    struct location at;
+
+    enum hf_status status = hf_gc_path_in(uri, err, directory, "x");
+    if (status == HF_OK)
+        status = locate(run, &(struct hf_executor_file){.uri = uri}, &at, err);
+    if (status != HF_OK)
+        return status;
+    at.base = strlen(at.path) - strlen("/x");
+    store_init(&group.store, &at);
+    snprintf(group.directory, sizeof group.directory, "%.*s", (int)at.base, at.path);
+    const bool is_remote = hf_gc_store_is_remote(&group.store);
+    const struct hf_gc_plan_state copies = {.is_local = !is_remote, .is_remote = is_remote};
+    json_t *head = head_of(run, &group);
+    json_object_set_new(head, "tree", json_true());
+    status = add_line(&lines, head) ? store_open(run, &group.store, err)
+                                    : hf_error_set(err, HF_NO_MEMORY, "out of memory");
+    if (status == HF_OK)
+        status = hf_gc_plan_append(&group.store, run->id, hf_buf_bytes(&lines), err);
+    if (status == HF_OK && content != NULL)
+        status = hf_gc_plan_set_mark(&group.store, run->id, &copies, name, content, err);
+    store_close(&group.store);
+    return status;
 }
 
 struct restoring {

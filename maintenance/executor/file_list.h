@@ -23,6 +23,8 @@ struct hf_executor_run {
     bool dry_run;
     /* The caller has a durable copy of every file, so hf_executor_trash deletes without a trash. */
     bool is_archived;
+    /* The files are in a mirror, so the storage around them is searched too (mirror_files.h). */
+    bool is_mirror;
 };
 
 enum hf_executor_outcome {
@@ -54,6 +56,11 @@ struct hf_executor_result {
     char kept_why[HF_ERROR_TEXT_MAX];
 };
 
+/* Creates an empty plan in a directory, for a run that removes whole jobs below it, as a retention does.
+ * The plan gets the mark `name` with `content`, unless that is NULL. */
+HF_MUST_USE enum hf_status hf_executor_begin(const struct hf_executor_run *run,
+                                             const char *directory, const char *name,
+                                             const char *content, struct hf_error *err);
 /* Moves the files to the trash, `_metadata` files last. A kept file is not a failure. Fails if the
  * roots are incomplete, and with HF_CONFLICT if another run holds the lock of a directory. */
 HF_MUST_USE enum hf_status hf_executor_trash(const struct hf_executor_run *run,

@@ -2,6 +2,7 @@
  * section 7. GET of a deletion returns its plan, and POST carries out exactly that plan. */
 #include "rpc/routes/handlers.h"
 
+#include "base/memory.h"
 #include "gc/recovery_choice.h"
 #include "rpc/jobs/job_view.h"
 #include "rpc/jobs/zookeeper_clusters.h"
@@ -198,17 +199,26 @@ void hf_handler_deletion_plan(struct hf_call *call)
 void hf_handler_deletion(struct hf_call *call)
 {
     uint64_t now_ms = call->service->ops->wall_ms(call->service);
+    json_t *files = NULL;
     const char *id;
 
-    if (!hf_call_unpack(call, "{s:s}", "plan", &id))
+    if (!hf_call_unpack(call, "{s:s, s?o}", "plan", &id, "files", &files))
         return;
+    hf_auto_free char *note = json_is_object(files) ? json_dumps(files, JSON_COMPACT) : NULL;
+    if (files != NULL && (note == NULL || strlen(note) > HF_DELETION_FILES_BYTES_MAX)) {
+        hf_call_refuse(call, HF_INVALID, "files must be an object of at most 64 KiB");
+        return;
+    }
     if (!hf_job_id_is_valid(id)) {
         hf_call_refuse(call, HF_INVALID,
                        "plan must be the 32 hex digits that GET of this path returns");
         return;
     }
     snprintf(call->note, sizeof call->note, " trash %s", id);
-    hf_call_commit(call, hf_catalog_delete(hf_call_edit(call), job_of(call), id, now_ms),
+    struct hf_edit e = hf_call_edit(call);
+    if (note != NULL)
+        hf_deletion_files_put(e.txn, id, HF_BYTES_OF_STRING(note));
+    hf_call_commit(call, hf_catalog_delete(e, job_of(call), id, now_ms),
                    json_pack("{s:s}", "trash", id));
 }
 
@@ -316,6 +326,7 @@ static json_t *restore_answer(struct hf_edit e, const char *id, const struct ent
 {
     struct contents contents = {e.ks, json_array()};
     struct hf_cluster_info cluster;
+    struct hf_bytes note;
     char ns[HF_NAME_MAX + 1];
     char name[HF_NAME_MAX + 1];
 
@@ -324,10 +335,13 @@ static json_t *restore_answer(struct hf_edit e, const char *id, const struct ent
     if (!hf_deletion_registration(e.ks, e.ref, id, &cluster))
         cluster.storage_dir[0] = '\0';
     hf_trash_payloads_visit(e.ks, e.ref->path, id, contents_add, &contents);
-    return json_pack("{s:s, s:s?, s:b, s:s, s:s, s:s, s:o}", "kind", entry_kind(entry), "job",
+    json_t *files = hf_deletion_files_get(e.ks, id, &note)
+                        ? json_loadb((const char *)note.data, note.size, 0, NULL)
+                        : NULL;
+    return json_pack("{s:s, s:s?, s:b, s:s, s:s, s:s, s:o, s:o*}", "kind", entry_kind(entry), "job",
                      entry->info.job[0] != '\0' ? entry->info.job : NULL, "quarantined",
                      quarantined, "namespace", ns, "cluster", name, "storage_dir",
-                     cluster.storage_dir, "jobs", contents.jobs);
+                     cluster.storage_dir, "jobs", contents.jobs, "files", files);
 }
 
 /* Fills call->txn from `ks`, and *out_answer on success. The path names no cluster, so the caller's

@@ -69,6 +69,7 @@ def only(options, line, code=0):
 
 
 CONNECTION = "endpoint holdfast-context timeout ca-file cert-file key-file token-file"
+HA_SOURCES = "kubernetes kubeconfig context from in"
 JOB = "--job-folder {dir}/checkpoints/{job}"
 BUCKET = "--job-folder {s3}/checkpoints/{job}"
 HA = "--ha-folder {dir}/ha"
@@ -107,7 +108,9 @@ BASELINES = {
     "clusters show": ["redeployed"],
     "clusters adopt": ["redeployed"],
     "clusters discard": ["redeployed"],
-    "clusters delete": ["stopped"],
+    "clusters delete": ["stopped", only(f"{HA_SOURCES} config flink-conf state-dir storage mirror with-files", "stopped --with-files"),
+                        only("to-config", "stopped --with-files --mirror {s3}/mirrored"),
+                        only("zookeeper zookeeper-root", f"stopped --with-files {ZOOKEEPER}")],
     "jobs delete": ["stopped {stopped_job}"],
     "clusters undo": ["{trash}", only("quiet", "{trash} --dry-run")],
     "observed": ["", "watched", "watched {watched_job}"],
@@ -263,6 +266,7 @@ VALUES = {
     "keep-for": ["1d"],
     "bandwidth": ["1KiB"],
     "storage": ["{dir}/checkpoints"],
+    "mirror": ["{dir}/no-mirror"],
 }
 
 # The words after an option for one command, in place of the values above.
@@ -275,7 +279,8 @@ OWN_VALUES = {
     ("repair", "undo"): ["{repair}"],
     **{(name, "older-than"): ["10000d"] for name in ("checkpoints restore-advice", "recover")},
     ("recover", "folder"): ["{dir}/checkpoints"],
-    **{(name, "to-config"): ["{etc}/wrong-credentials.yaml", "{etc}/no-credentials.yaml"] for name in ("checkpoints copy", "checkpoints mirror", "recover")},
+    **{(name, "to-config"): ["{etc}/wrong-credentials.yaml", "{etc}/no-credentials.yaml"]
+       for name in ("checkpoints copy", "checkpoints mirror", "recover", "clusters delete")},
 }
 
 # Pairs whose effect cannot be shown here, with the reason. They are reported as skipped.
@@ -292,6 +297,9 @@ UNPROVEN = {
     **{("checkpoints mirror", option): "it changes only when files are copied; see tests/gc/test_mirror.py" for option in ("follow", "interval", "bandwidth")},
     **{("checkpoints copy", option): "an HA source is read only for a _metadata with wrong paths; see tests/deletion/test_wrong_paths.py"
        for option in ("from", "in", "holdfast", "kubernetes", "kubeconfig", "context", "all-namespaces", "zookeeper", "zookeeper-root")},
+    **{(name, option): "it matters only for restore points or files that a job may use; see tests/deletion/test_retired_files.py"
+       for name, options in (("clusters delete", "unclaimed unrelated"), ("checkpoints delete", "min-age unclaimed")) for option in options.split()},
+    **{(name, "to-config"): "it matters only for restore points in a bucket with other credentials" for name in ("checkpoints delete", "undo")},
     ("checkpoints mirror", "holdfast"): "the daemon of the current context is consulted without the option too",
     **{(name, "standalone"): "it matters only for a cluster on YARN; see tests/orphans/test_yarn_jobs.py" for name in ("clusters delete", "jobs delete")},
     ("orphans undo", "namespace"): CONFIRMS_ARCHIVE,

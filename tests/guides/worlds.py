@@ -339,9 +339,8 @@ class AfterDisaster(Served):
 
 
 class Retiring(Served):
-    """The cluster is stopped, and it and a neighbour are mirrored. The trash keeps its entries for a second in place of 7 days."""
+    """The cluster is stopped, and it and a neighbour are mirrored."""
 
-    SETTINGS = "trash.keep: 1s\n"
     keeps_sessions = True
 
     def start(self):
@@ -358,15 +357,20 @@ class Retiring(Served):
         neighbour, job = self.neighbours.managers[0]
         for directory, cluster in (self.own, self.cluster), (self.work / "checkpoints" / job, neighbour.base.rpartition("/")[2]):
             self.command(BUILD / "cli" / "holdfast", "checkpoints", "mirror", directory, self.mirror, "--cluster-id", f"{self.namespace}/{cluster}")
-        self.values = {"CLUSTER": f"{self.namespace}/{self.cluster}", "CHECKPOINT_DIR": self.work / "checkpoints", "HA_DIR": self.work / "ha", "MIRROR": self.mirror}
+        self.values = {"CLUSTER": f"{self.namespace}/{self.cluster}", "MIRROR": self.mirror}
+        self.before, self.was_deleted = self._own_files(), False
+
+    def _own_files(self):
+        return {path: path.read_bytes() for path in (self.jar, *self.own.rglob("*"), *self.mirror.glob(f"*/mirror-{self.JOB}-*/**/*")) if path.is_file()}
 
     def after_block(self):
-        wait_until(lambda: not self.neighbours.get("/v1/trash")["trash"], PATIENCE_S, "the trash to expire", poll=0.2)
+        if self.neighbours.get("/v1/trash")["trash"]:
+            self.was_deleted = True
+            require(not self._own_files() and len(list(self.mirror.glob("*/mirror-*"))) == 1, f"{list(self._own_files())} remain, or the neighbour's mirror is gone")
 
     def check_result(self):
-        left = [path for path in (self.jar, *self.own.rglob("*")) if path.is_file()]
-        series = [path.name for path in self.mirror.glob("*/mirror-*")]
-        require(not left and len(series) == 1 and self.JOB not in series[0], f"{left} remain, and the mirror has {series}")
+        require(self.was_deleted and not self.neighbours.get("/v1/trash")["trash"], "the cluster was not deleted and restored")
+        require(self._own_files() == self.before, "the undo has not restored all files")
 
 
 class WithOrphans(World):

@@ -165,6 +165,33 @@ class Plugin(Case):
         self.cli("clusters", "delete", "deleted", "--yes")
         self.assertCountEqual(self.alerts(), [("job-failed", "other", A)])
 
+    def test_a_clone_does_not_end_a_failure(self):
+        clones = {"renamed": ("renamed", "orders-test", 2), "moved": ("staging", "orders", 2), "other-name": ("application_1", "test", 2),
+                  "older-state": ("application_2", "orders", 1)}
+        for name, (cluster, job_name, number) in clones.items():
+            flink = self.flink(name)
+            flink.submit(A, "orders")
+            flink.checkpoint(A, properties=RETAINED, pointer=f"file:/{name}/{A}/chk-2")
+            flink.end(A, "FAILED")
+            (flink if cluster == name else self.flink(cluster)).submit(B, job_name, f"file:/{name}/{A}/chk-{number}")
+        self.assertCountEqual(self.alerts(), [("job-failed", name, A) for name in clones])
+
+    def test_a_second_empty_start_names_the_state_before_the_first(self):
+        left = {}
+        for cluster, ids, status, properties in (("failed", (A, B, C), "FAILED", RETAINED), ("fixed-id", (A, A, A, A), "FAILED", RETAINED),
+                                                 ("lost", (A, B, C), "FAILED", None), ("cancelled", (A, B, C), "CANCELED", None)):
+            flink = self.flink(cluster)
+            for i, job in enumerate(ids[:-1]):
+                flink.submit(job, "orders")
+                kept = RETAINED if i == 0 else properties
+                left.setdefault(cluster, flink.checkpoint(job, pointer=f"file:/{cluster}/{i}/{job}/chk-1", **({"properties": kept} if kept else {})))
+                flink.end(job, "FAILED" if i == 0 else status)
+            flink.submit(ids[-1], "orders")
+        texts = {cluster: alert["text"] for (rule, cluster, _), alert in self.alerts().items() if rule == "job-started-empty"}
+        for cluster, path in left.items():
+            self.assertIn(path, texts[cluster])
+        self.assertIn(f"file:/failed/1/{B}/chk-1", texts["failed"])
+
     def test_checkpoints_that_never_complete_alert(self):
         flink, per_job = self.flink(), self.flink("per-job")
         for job, name in ((A, "stuck"), (B, "recovers"), (C, "slow")):
@@ -326,9 +353,12 @@ class Plugin(Case):
 
 class ServerMode(Case):
     def setUp(self):
+        self.serve("200ms")
+
+    def serve(self, interval):
         folder = tempfile.TemporaryDirectory(prefix="holdfast-runs-")
         self.addCleanup(folder.cleanup)
-        self.door = Door(Path(folder.name), settings={"alerts.patience": 0, "verify.interval": 0, "gc.policy": "off", "observe.interval": "200ms"})
+        self.door = Door(Path(folder.name), settings={"alerts.patience": 0, "verify.interval": 0, "gc.policy": "off", "observe.interval": interval})
         self.addCleanup(self.door.stop)
         self.door.start()
         self.door.wait_serves()
@@ -337,11 +367,13 @@ class ServerMode(Case):
         self.daemon.port = self.door.port
         self.probes = 0
 
-    def cluster(self, name, url="unreachable"):
+    def cluster(self, name, url="unreachable", job=None):
         client = Client(self.door.door_port, timeout_ms=60000)
         self.addCleanup(client.close)
         nodes = Znodes(client, name)
         nodes.lead()
+        if job:
+            nodes.plan(job, "file:/ha/plan")
         nodes.node(f"{nodes.base}/leader/rest_server")
         client.create(f"{nodes.base}/leader/rest_server/connection_info", connection_info(url), ephemeral=True)
         return nodes
@@ -379,6 +411,47 @@ class ServerMode(Case):
                 self.start(flink, nodes, second)
         self.assertCountEqual(self.alerts(), [("job-failed", "failed", Job(3).id), ("job-started-empty", "empty", second.id)])
         self.assertEqual(self.runs("ha", "status", "previous_job_id", cluster="restored"), [("zookeeper", "running", first.id), ("zookeeper", "canceled", None)])
+
+    def test_the_end_of_a_job_causes_a_poll(self):
+        self.serve("10min")
+        flink, job = FakeJobManager(), Job(1)
+        self.addCleanup(flink.close)
+        flink.jobs[job.id] = job
+        job.complete()
+        nodes = self.cluster("orders", flink.url, job.id)
+        wait_until(lambda: self.runs("name") == [(job.name,)], BOUND_S, "the first poll")
+        job.end("FAILED")
+        self.end(nodes, job, "FAILED")
+
+    def test_an_application_cluster_that_exits_after_its_job_alerts(self):
+        flink, nodes = self.observed("exited")
+        job = Job(1)
+        self.start(flink, nodes, job)
+        flink.fault = 503
+        for path in sorted(reversed(nodes.client.tree(nodes.base)), key=lambda path: job.id not in path):
+            nodes.client.delete(path)
+        alert, = wait_until(self.firing, 30 + BOUND_S, "the alert")
+        self.assertEqual((alert["rule"], alert["job"], alert["severity"]), ("job-failed", job.id, "warning"))
+        nodes = self.cluster("exited")
+        nodes.plan(job.id, "file:/ha/plan")
+        self.assertFalse(self.alerts())
+
+    def test_a_deleted_cluster_has_no_critical_observed_jobs(self):
+        flink, plugin = self.observed("shop")[0], self.flink()
+        failed, running = Job(1), Job(2)
+        for job in failed, running:
+            plugin.submit(job.id, job.name)
+            job.complete()
+            flink.jobs[job.id] = job
+        plugin.end(failed.id, "FAILED")
+        failed.end("FAILED")
+        observed = "/v1/clusters/default/shop/observed"
+        wait_until(lambda: sorted(job["state"] for job in self.daemon.call("GET", observed)[1].get("jobs", [])) == ["FAILED", "RUNNING"], BOUND_S, "the polls")
+        flink.fault = 503
+        wait_until(lambda: not self.get(observed)["live"]["answers"], BOUND_S, "a failed poll")
+        plugin.leave()
+        self.cli("clusters", "delete", "shop", "--yes")
+        wait_until(lambda: [job["health"] for job in self.get("/v1/jobs?cluster=shop")["jobs"]] == ["inactive"] * 2, BOUND_S, "inactive jobs")
 
     def test_a_cluster_without_a_leader_is_critical_unless_the_operator_has_stopped_it(self):
         for name, options in (("killed", {}), ("suspended", {"kubernetes.jobmanager.owner.reference": "kind:FlinkDeployment"})):

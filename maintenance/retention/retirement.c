@@ -1,0 +1,716 @@
+#include "maintenance/retention/retirement.h"
+
+#include "backends/common/json_buf.h"
+#include "base/memory.h"
+#include "base/text.h"
+#include "base/uri.h"
+#include "gc/formats/ha_files.h"
+#include "gc/sweep/storage_dir.h"
+#include "maintenance/mirror/layout.h"
+#include "maintenance/mirror/marks.h"
+#include "maintenance/retention/run.h"
+#include "maintenance/roots/borrower_notes.h"
+#include "maintenance/roots/distant_loans.h"
+#include "maintenance/roots/locations.h"
+#include "maintenance/storage/mounts.h"
+
+#include <inttypes.h>
+#include <string.h>
+
+enum { KEY_SIZE = 2 * HF_GC_FILES_PATH_MAX + 64 };
+
+static bool spell(const char *uri, char out[HF_GC_FILES_PATH_MAX])
+{
+    return uri[0] != '\0' && hf_location_spell(HF_BYTES_OF_STRING(uri), out);
+}
+
+static bool is_job_id(const char *name)
+{
+    return hf_gc_job_is_valid(HF_BYTES_OF_STRING(name));
+}
+
+/* ---------------------------------------------------------------------------- roots */
+
+static bool is_of_cluster(const struct hf_retirement *r, const struct hf_root *root)
+{
+    return strcmp(root->source, "holdfast") == 0 && strcmp(root->cluster, r->cluster) == 0;
+}
+
+static const char *key_of(const struct hf_root *root, char out[KEY_SIZE])
+{
+    snprintf(out, KEY_SIZE, "%d\n%s\n%s\n%s", (int)root->kind, root->job, root->uri, root->object);
+    return out;
+}
+
+/* After the deletion, an active root is that of a new JobManager or of an undo. The root of a discard has no
+ * job, and is always active. */
+static bool is_withdrawn(const struct hf_retirement *r, const struct hf_root *root)
+{
+    char key[KEY_SIZE];
+
+    return is_of_cluster(r, root) && json_object_get(r->own_roots, key_of(root, key)) != NULL &&
+           (!r->is_deleted || root->state > HF_ROOT_QUARANTINED || root->job[0] == '\0');
+}
+
+static enum hf_status load_others(const struct hf_retirement *r, bool has_own_borrowers,
+                                  struct hf_roots *out, struct hf_error *err)
+{
+    struct hf_roots all = {0};
+    enum hf_status status = r->all_roots.load(r->all_roots.arg, &all, err);
+    struct hf_roots none = all;
+
+    none.count = 0;
+    hf_roots_append(out, &none);
+    for (size_t i = 0; i < all.count; i++) {
+        const struct hf_root *root = &all.at[i];
+        if (root->kind == HF_ROOT_BORROWER ? has_own_borrowers || !is_of_cluster(r, root)
+                                           : !is_withdrawn(r, root))
+            hf_roots_add(out, root);
+    }
+    hf_roots_release(&all);
+    return status;
+}
+
+static enum hf_status load_for_plan(void *arg, struct hf_roots *out, struct hf_error *err)
+{
+    return load_others(arg, true, out, err);
+}
+
+static enum hf_status load_for_executor(void *arg, struct hf_roots *out, struct hf_error *err)
+{
+    return load_others(arg, false, out, err);
+}
+
+struct hf_roots_loader hf_retirement_roots(struct hf_retirement *r)
+{
+    return (struct hf_roots_loader){load_for_plan, r};
+}
+
+struct hf_roots_loader hf_retirement_executor_roots(struct hf_retirement *r)
+{
+    return (struct hf_roots_loader){load_for_executor, r};
+}
+
+static enum hf_status load_complete(struct hf_roots_loader loader, struct hf_roots *out,
+                                    struct hf_error *err)
+{
+    enum hf_status status = loader.load(loader.arg, out, err);
+
+    return status == HF_OK && out->incomplete.status != HF_OK
+               ? hf_error_set(err, out->incomplete.status, "%s", out->incomplete.text)
+               : status;
+}
+
+/* ---------------------------------------------------------------------------- the cluster's jobs */
+
+static bool is_own_run(const struct hf_retirement *r, const json_t *run)
+{
+    const size_t size = strlen(hf_json_text(run, "namespace"));
+
+    return strcmp(hf_json_text(run, "ha"), "holdfast") == 0 &&
+           strncmp(r->cluster, hf_json_text(run, "namespace"), size) == 0 &&
+           r->cluster[size] == '/' &&
+           strcmp(r->cluster + size + 1, hf_json_text(run, "cluster")) == 0;
+}
+
+static json_t *directory_add(struct hf_retirement *r, const char *uri, const char *job)
+{
+    if (json_object_get(r->directories, uri) == NULL)
+        json_object_set_new(r->directories, uri, json_pack("{s:s, s:[]}", "job", job, "recorded"));
+    return json_object_get(r->directories, uri);
+}
+
+static void job_add(struct hf_retirement *r, const char *job)
+{
+    char uri[HF_GC_FILES_PATH_MAX];
+    char spelled[HF_GC_FILES_PATH_MAX];
+
+    if (!is_job_id(job) || json_object_get(r->jobs, job) != NULL)
+        return;
+    json_object_set_new(r->jobs, job, json_string(""));
+    if (r->checkpoint_dir[0] != '\0' && hf_gc_path_in(uri, NULL, r->checkpoint_dir, job) == HF_OK &&
+        spell(uri, spelled))
+        directory_add(r, spelled, job);
+}
+
+static bool was_restored_from(const struct hf_retirement *r, const char *checkpoint)
+{
+    char spelled[HF_GC_FILES_PATH_MAX];
+    const json_t *run;
+    size_t i;
+
+    json_array_foreach(r->runs, i, run)
+    {
+        if (is_own_run(r, run) && spell(hf_json_text(run, "restored_from"), spelled) &&
+            (strcmp(spelled, checkpoint) == 0 || hf_path_is_below(spelled, checkpoint)))
+            return true;
+    }
+    return false;
+}
+
+/* Returns the entry of the checkpoint's directory. NULL: it is a savepoint, or the job was restored from
+ * it, perhaps in the directory of another cluster's job with the same ID. */
+static json_t *checkpoint_add(struct hf_retirement *r, const char *job, const char *path,
+                              uint64_t *out_id)
+{
+    char checkpoint[HF_GC_FILES_PATH_MAX];
+    char uri[HF_GC_FILES_PATH_MAX];
+
+    if (!spell(path, checkpoint) ||
+        !hf_gc_chk_parse(HF_BYTES_OF_STRING(hf_location_name(checkpoint)), out_id))
+        return NULL;
+    hf_location_parent(checkpoint, uri);
+    const char *name = hf_location_name(uri);
+    if (json_object_get(r->directories, uri) == NULL &&
+        (was_restored_from(r, checkpoint) || (is_job_id(name) && strcmp(name, job) != 0)))
+        return NULL;
+    json_t *directory = directory_add(r, uri, job);
+    if (!is_job_id(name))
+        json_object_set_new(directory, "kept",
+                            json_string("the directory is not named after the job, so other jobs "
+                                        "may use it (create-subdir: false)"));
+    return directory;
+}
+
+static void take_root(struct hf_retirement *r, const struct hf_root *root)
+{
+    char text[KEY_SIZE];
+    uint64_t id;
+
+    json_object_set_new_nocheck(r->own_roots, key_of(root, text), json_true());
+    if (root->object[0] != '\0')
+        json_object_set_new_nocheck(r->objects, hf_location_name(root->object), json_true());
+    if (root->state == HF_ROOT_DECLARED)
+        return;
+    if (root->kind == HF_ROOT_FILES && root->uri[0] != '\0')
+        json_object_set_new(r->jars, root->uri, json_string(root->job));
+    if (root->kind != HF_ROOT_FILES || strstr(root->uri, "/application_") == NULL)
+        job_add(r, root->job);
+    json_t *directory =
+        root->kind == HF_ROOT_CHECKPOINT ? checkpoint_add(r, root->job, root->uri, &id) : NULL;
+    if (directory != NULL && (json_int_t)id >= hf_json_int(directory, "retains"))
+        json_object_set_new(directory, "retains", json_integer((json_int_t)id));
+}
+
+/* An earlier entry of the trash keeps its files. A declared root does not show its entry. */
+static void take_roots(struct hf_retirement *r, const struct hf_roots *roots)
+{
+    json_auto_t *earlier = json_object();
+    char key[KEY_SIZE];
+
+    for (size_t i = 0; i < roots->count; i++) {
+        const struct hf_root *root = &roots->at[i];
+        if (is_of_cluster(r, root) && root->state == HF_ROOT_IN_TRASH) {
+            json_object_set_new_nocheck(earlier, key_of(root, key), json_true());
+            json_object_set_new_nocheck(earlier, root->job, json_true());
+        }
+    }
+    for (size_t i = 0; i < roots->count; i++) {
+        const struct hf_root *root = &roots->at[i];
+        if (is_of_cluster(r, root) && root->kind != HF_ROOT_BORROWER &&
+            json_object_get(
+                earlier, root->state == HF_ROOT_DECLARED ? root->job : key_of(root, key)) == NULL)
+            take_root(r, root);
+    }
+}
+
+static void take_runs(struct hf_retirement *r)
+{
+    char uri[HF_GC_FILES_PATH_MAX];
+    const json_t *run;
+    uint64_t id = 0;
+    size_t i;
+
+    json_array_foreach(r->runs, i, run)
+    {
+        const char *job = hf_json_text(run, "job_id");
+        if (!is_own_run(r, run))
+            continue;
+        job_add(r, job);
+        json_t *directory = checkpoint_add(
+            r, job, hf_json_text(json_object_get(run, "last_checkpoint"), "path"), &id);
+        json_array_append_new(json_object_get(directory, "recorded"), json_integer((json_int_t)id));
+    }
+    json_array_foreach(r->runs, i, run)
+    {
+        if (!is_own_run(r, run) && spell(hf_json_text(run, "checkpoint_dir"), uri))
+            json_object_set_new(
+                json_object_get(r->directories, uri), "kept",
+                json_sprintf("a job of the cluster %s/%s (%s) has written to it too",
+                             hf_json_text(run, "namespace"), hf_json_text(run, "cluster"),
+                             hf_json_text(run, "ha")));
+    }
+}
+
+static enum hf_status take_cluster(struct hf_retirement *r, struct hf_error *err)
+{
+    struct hf_roots roots = {0};
+    enum hf_status status = load_complete(r->all_roots, &roots, err);
+
+    r->own_roots = json_object();
+    r->jobs = json_object();
+    r->directories = json_object();
+    r->jars = json_object();
+    r->objects = json_object();
+    if (status == HF_OK) {
+        take_roots(r, &roots);
+        take_runs(r);
+    }
+    hf_roots_release(&roots);
+    return status;
+}
+
+void hf_retirement_release(struct hf_retirement *r)
+{
+    json_decref(r->own_roots);
+    json_decref(r->jobs);
+    json_decref(r->directories);
+    json_decref(r->jars);
+    json_decref(r->objects);
+}
+
+/* The job may continue elsewhere, so none of its files is removed. */
+static void keep_job(struct hf_retirement *r, const char *job, const char *why)
+{
+    if (json_object_get(r->jobs, job) != NULL && hf_json_text(r->jobs, job)[0] == '\0')
+        json_object_set_new(r->jobs, job, json_string_nocheck(why));
+}
+
+/* ---------------------------------------------------------------------------- HA files */
+
+struct ha_listing {
+    struct hf_retirement *retirement;
+    struct hf_file_sets *sets;
+    struct hf_file_set *set;
+    /* The times of the newest checkpoint object that the cluster lists, and of the newest other one. */
+    uint64_t own_ms;
+    uint64_t other_ms;
+};
+
+static enum hf_status on_ha_file(void *arg, const struct hf_gc_entry *entry)
+{
+    struct ha_listing *l = arg;
+    const bool is_object = hf_storage_dir_is_object(
+        HF_BYTES_OF_STRING(hf_location_name(l->set->uri)), HF_BYTES_OF_STRING(entry->path));
+    uint64_t *ms =
+        json_object_get(l->retirement->objects, entry->path) != NULL ? &l->own_ms : &l->other_ms;
+
+    if (entry->kind != HF_GC_FILE || !(is_object || strncmp(entry->path, "blob_", 5) == 0))
+        return HF_OK;
+    if (is_object && entry->modified_ms > *ms)
+        *ms = entry->modified_ms;
+    hf_file_set_add(l->sets, l->set, entry);
+    return HF_OK;
+}
+
+static enum hf_status list_directory(const struct hf_retirement *r, const char *uri,
+                                     hf_gc_visit visit, void *arg, struct hf_error *err)
+{
+    char path[HF_GC_FILES_PATH_MAX];
+    struct hf_gc_files *files;
+    enum hf_status status = hf_files_by_uri_find(r->storages, uri, &files, path, err);
+
+    return status == HF_OK ? files->ops->list(files, path, false, visit, arg, err) : status;
+}
+
+static void plan_ha_directory(struct hf_retirement *r, const char *job, const char *uri,
+                              const char *home, struct hf_file_sets *sets)
+{
+    char spelled[HF_GC_FILES_PATH_MAX];
+    struct ha_listing l = {.retirement = r, .sets = sets};
+    struct hf_error why = {0};
+
+    if (!spell(uri, spelled) || !hf_path_is_below(spelled, home))
+        return;
+    l.set = hf_file_sets_add(sets, strstr(spelled, "/blob/") != NULL ? "JARs" : "HA files", job,
+                             spelled, home);
+    enum hf_status status =
+        l.set != NULL ? list_directory(r, spelled, on_ha_file, &l, &why) : HF_OK;
+    if (status != HF_OK && status != HF_NOT_FOUND)
+        hf_file_set_keep(l.set, HF_UNAVAILABLE, "%s", why.text);
+    if (l.other_ms != 0 && l.other_ms >= l.own_ms)
+        keep_job(r, job,
+                 "the job has a newer checkpoint object than the cluster has recorded, so it may "
+                 "have moved to another daemon. If it has not, remove the object with `holdfast gc "
+                 "run --ha-folder`");
+}
+
+static enum hf_status on_cluster_entry(void *arg, const struct hf_gc_entry *entry)
+{
+    (void)arg;
+    return hf_storage_dir_state_name(HF_BYTES_OF_STRING(entry->path)) > 0 ? HF_EXISTS : HF_OK;
+}
+
+/* The plugin writes none of Flink's handle files. If the directory cannot be read, they may exist. */
+static bool check_cluster_directory(struct hf_retirement *r, const char *uri, const char *home,
+                                    struct hf_file_sets *sets)
+{
+    struct hf_error why = {0};
+    enum hf_status status = list_directory(r, uri, on_cluster_entry, NULL, &why);
+    const char *local = hf_uri_local_path(uri);
+    const char *job;
+    json_t *value;
+
+    if (status == HF_NOT_FOUND && local != NULL && json_object_size(r->objects) > 0 &&
+        hf_mount_of_directory(local) < HF_MOUNT_IN_USE)
+        status = hf_error_set(&why, HF_UNAVAILABLE, "%.300s is not mounted here", home);
+    if (status == HF_OK || status == HF_NOT_FOUND)
+        return true;
+    struct hf_file_set *set = hf_file_sets_add(sets, "HA files", "", uri, home);
+    if (set != NULL && status == HF_EXISTS)
+        hf_file_set_keep(
+            set, HF_CONFLICT,
+            "it has files of Kubernetes HA or ZooKeeper HA, where the cluster may "
+            "continue. If it does not, remove them with `holdfast gc run --ha-folder`");
+    else if (set != NULL)
+        hf_file_set_keep(set, HF_UNAVAILABLE, "%s", why.text);
+    json_object_foreach(r->jobs, job, value)
+        keep_job(r, job, "the cluster's HA files do not show that the job has ended");
+    return false;
+}
+
+static void plan_ha(struct hf_retirement *r, struct hf_file_sets *sets)
+{
+    const char *id = strchr(r->cluster, '/');
+    char home[HF_GC_FILES_PATH_MAX];
+    char cluster[HF_GC_FILES_PATH_MAX];
+    char uri[HF_GC_FILES_PATH_MAX];
+    const char *key;
+    json_t *value;
+
+    if (!spell(r->storage_dir, home) || !hf_ha_blob_directory(home, id, uri, sizeof uri) ||
+        !spell(uri, cluster))
+        return;
+    hf_location_parent(cluster, cluster);
+    if (!check_cluster_directory(r, cluster, home, sets))
+        return;
+    json_object_foreach(r->jobs, key, value)
+    {
+        if (hf_gc_path(uri, NULL, "%s/checkpoints_%s", cluster, key) == HF_OK)
+            plan_ha_directory(r, key, uri, home, sets);
+        hf_ha_jar_directory(home, id, "job", key, uri, sizeof uri);
+        plan_ha_directory(r, key, uri, home, sets);
+    }
+    json_object_foreach(r->jars, key, value)
+    {
+        if (json_object_get(r->jobs, json_string_value(value)) == NULL)
+            plan_ha_directory(r, json_string_value(value), key, home, sets);
+    }
+}
+
+/* ---------------------------------------------------------------------------- checkpoints */
+
+struct surveying {
+    struct hf_retirement *retirement;
+    const char *uri;
+};
+
+static json_t *entry_of(const struct surveying *s, const struct hf_survey_directory *d,
+                        char out_uri[HF_GC_FILES_PATH_MAX])
+{
+    return d->kind == HF_SURVEY_JOB && hf_gc_path_in(out_uri, NULL, s->uri, d->path) == HF_OK
+               ? json_object_get(s->retirement->directories, out_uri)
+               : NULL;
+}
+
+/* Otherwise another job has continued in the directory, or has claimed the last checkpoint. */
+static bool is_newest_recorded(const json_t *entry, const struct hf_survey_directory *d)
+{
+    const json_t *recorded = json_object_get(entry, "recorded");
+
+    if (d->newest == NULL)
+        return true;
+    if (json_object_get(entry, "retains") != NULL)
+        return (uint64_t)hf_json_int(entry, "retains") == d->newest->id;
+    for (size_t i = 0; i < json_array_size(recorded); i++) {
+        if ((uint64_t)json_integer_value(json_array_get(recorded, i)) == d->newest->id)
+            return true;
+    }
+    return false;
+}
+
+static void expire(void *arg, struct hf_survey *survey)
+{
+    const struct surveying *s = arg;
+    char uri[HF_GC_FILES_PATH_MAX];
+    char why[HF_ERROR_TEXT_MAX];
+
+    for (size_t i = 0; i < survey->count; i++) {
+        struct hf_survey_directory *d = survey->directories[i];
+        const json_t *entry = entry_of(s, d, uri);
+        if (entry == NULL)
+            continue;
+        if (!is_newest_recorded(entry, d)) {
+            snprintf(why, sizeof why,
+                     "the job's newest checkpoint, chk-%" PRIu64
+                     ", is not the last one that the cluster has recorded, so another job may use "
+                     "the directory",
+                     d->newest->id);
+            keep_job(s->retirement, d->job, why);
+        } else if (json_object_get(entry, "kept") != NULL) {
+            keep_job(s->retirement, d->job, hf_json_text(entry, "kept"));
+        } else if (d->state != HF_SURVEY_ENDED) {
+            keep_job(s->retirement, d->job,
+                     hf_text_or(d->note,
+                                "another cluster or an earlier entry of the trash has a "
+                                "job with this ID, or a file is dated in the future"));
+        }
+        if (d->has_copy)
+            d->note = "it has a copy, which is never deleted";
+        d->is_expired = !d->has_copy && hf_json_text(s->retirement->jobs, d->job)[0] == '\0';
+    }
+}
+
+struct taking {
+    struct hf_file_sets *sets;
+    struct hf_file_set *set;
+    const struct hf_survey_directory *directory;
+};
+
+static enum hf_status take_file(void *arg, const struct hf_gc_entry *entry,
+                                enum hf_gc_reason reason)
+{
+    const struct taking *t = arg;
+
+    if (entry->kind == HF_GC_DIRECTORY)
+        return HF_OK;
+    if (hf_gc_reason_verdict(reason) == HF_GC_DELETE && t->directory->is_expired)
+        hf_file_set_add(t->sets, t->set, entry);
+    else if (t->set->why.status == HF_OK || reason == HF_GC_UNREADABLE)
+        hf_error_set(&t->set->why, reason == HF_GC_UNREADABLE ? HF_UNAVAILABLE : HF_CONFLICT, "%s",
+                     hf_text_or(t->directory->note, hf_gc_reason_text(reason)));
+    return HF_OK;
+}
+
+/* For a directory that the survey has not listed as a job's. */
+static void check_absent(const json_t *entry, struct hf_file_set *set)
+{
+    const char *local = hf_uri_local_path(set->uri);
+
+    if (json_object_get(entry, "kept") != NULL)
+        hf_file_set_keep(set, HF_CONFLICT, "%s", hf_json_text(entry, "kept"));
+    else if (local != NULL && hf_location_link_target(local, (char[HF_GC_FILES_PATH_MAX]){0}))
+        hf_file_set_keep(set, HF_CONFLICT, "it is a symbolic link");
+    else if (json_object_get(entry, "retains") != NULL &&
+             (local == NULL || hf_mount_of_directory(local) != HF_MOUNT_IN_USE))
+        hf_file_set_keep(set, HF_UNAVAILABLE,
+                         "the job retains checkpoints there, but none was found. Check that its "
+                         "storage is mounted or configured here");
+}
+
+static enum hf_status take_survey(struct surveying *s, const struct hf_survey *survey,
+                                  struct hf_file_sets *sets, json_t *found, struct hf_error *err)
+{
+    struct hf_retirement *r = s->retirement;
+    char uri[HF_GC_FILES_PATH_MAX];
+    bool has_files = false;
+
+    for (size_t i = 0; i < survey->count; i++) {
+        struct taking t = {.sets = sets, .directory = survey->directories[i]};
+        if (entry_of(s, t.directory, uri) == NULL ||
+            (t.set = hf_file_sets_add(sets, "checkpoints", t.directory->job, uri, s->uri)) == NULL)
+            continue;
+        json_object_set_new_nocheck(found, uri, json_true());
+        if (hf_json_text(r->jobs, t.set->job)[0] != '\0')
+            hf_file_set_keep(t.set, HF_CONFLICT, "%s", hf_json_text(r->jobs, t.set->job));
+        else
+            (void)!hf_survey_each_file(t.directory, take_file, &t);
+        has_files |= t.set->count > 0;
+    }
+    if (!has_files)
+        return HF_OK;
+    if (r->not_checked[0] == '\0')
+        hf_text_copy(r->not_checked, sizeof r->not_checked,
+                     hf_text_or(survey->not_checked,
+                                hf_text_or(survey->skipped_why, survey->extent.left_out)));
+    enum hf_status status = hf_retention_check_sources(survey, err);
+    if (status != HF_OK || !r->is_deleted)
+        return status;
+    hf_distant_loans_note(survey->loans, survey->storages, survey->uri);
+    return hf_borrower_notes_write(survey->loans, survey->files, survey->uri, survey->path, err);
+}
+
+/* One survey covers all jobs in a checkpoint directory, because a job can use the files of its predecessors. */
+static enum hf_status plan_checkpoints(struct hf_retirement *r, const char *home, json_t *uris,
+                                       const struct hf_roots *roots, struct hf_file_sets *sets,
+                                       struct hf_error *err)
+{
+    hf_auto_free struct hf_survey_known_job *known =
+        hf_calloc(json_object_size(r->jobs) + 1, sizeof *known);
+    struct surveying s = {r, home};
+    struct hf_survey_options options = {.uri = home,
+                                        .storages = r->storages,
+                                        .roots = roots,
+                                        .loader = hf_retirement_roots(r),
+                                        .is_unclaimed = r->is_unclaimed,
+                                        .known = known,
+                                        .registrations = r->registrations,
+                                        .cache = r->cache,
+                                        .has_min_age = true,
+                                        .is_for_deletion = r->is_deleted,
+                                        .expire = expire,
+                                        .expire_arg = &s};
+    json_auto_t *found = json_object();
+    struct hf_survey *survey = NULL;
+    struct hf_error why = {0};
+    const char *key;
+    json_t *entry;
+
+    if (known == NULL)
+        return hf_error_set(err, HF_NO_MEMORY, "out of memory");
+    json_object_foreach(r->jobs, key, entry)
+    {
+        known[options.known_count++] = (struct hf_survey_known_job){
+            .job = key, .cluster = r->cluster, .name = "", .has_ended = true};
+    }
+    const enum hf_status surveyed = hf_survey_run(&options, &survey, &why);
+    enum hf_status status = surveyed == HF_OK ? take_survey(&s, survey, sets, found, err) : HF_OK;
+    hf_survey_free(survey);
+    json_object_foreach(uris, key, entry)
+    {
+        struct hf_file_set *set =
+            json_object_get(found, key) == NULL
+                ? hf_file_sets_add(sets, "checkpoints", hf_json_text(entry, "job"), key, home)
+                : NULL;
+        if (set != NULL && surveyed != HF_OK && surveyed != HF_NOT_FOUND)
+            hf_file_set_keep(set, HF_UNAVAILABLE, "%s", why.text);
+        else if (set != NULL)
+            check_absent(entry, set);
+        if (set != NULL && set->why.status == HF_UNAVAILABLE)
+            keep_job(r, set->job, "the job's checkpoint directory could not be read");
+    }
+    return status;
+}
+
+/* Clusters with the same ID in different namespaces share the directories of JARs and objects. */
+static void keep_shared(const struct hf_retirement *r, const struct hf_roots *roots,
+                        struct hf_file_set *set)
+{
+    char text[HF_ERROR_TEXT_MAX];
+
+    if (set->count > 0 && hf_json_text(r->jobs, set->job)[0] != '\0')
+        hf_file_set_keep(set, HF_CONFLICT, "%s", hf_json_text(r->jobs, set->job));
+    for (size_t i = 0; set->count > 0 && strcmp(set->kind, "checkpoints") != 0 && i < roots->count;
+         i++) {
+        const struct hf_root *root = &roots->at[i];
+        if (root->kind != HF_ROOT_BORROWER && strcmp(root->job, set->job) == 0 &&
+            strcmp(hf_location_name(root->cluster), hf_location_name(r->cluster)) == 0)
+            hf_file_set_keep(set, HF_CONFLICT, "%s may need it",
+                             hf_root_text(root, text, sizeof text));
+    }
+}
+
+enum hf_status hf_retirement_plan(struct hf_retirement *r, struct hf_file_sets *sets,
+                                  struct hf_error *err)
+{
+    json_auto_t *homes = json_object();
+    char home[HF_GC_FILES_PATH_MAX];
+    struct hf_roots roots = {0};
+    const char *uri;
+    json_t *value;
+
+    enum hf_status status = r->jobs == NULL ? take_cluster(r, err) : HF_OK;
+    if (status == HF_OK)
+        status = load_complete(hf_retirement_roots(r), &roots, err);
+    if (status == HF_OK)
+        plan_ha(r, sets);
+    json_object_foreach(r->directories, uri, value)
+    {
+        struct hf_file_set *set =
+            is_job_id(hf_location_name(uri))
+                ? NULL
+                : hf_file_sets_add(sets, "checkpoints", hf_json_text(value, "job"), uri, uri);
+        hf_location_parent(uri, home);
+        if (set != NULL)
+            hf_file_set_keep(set, HF_CONFLICT, "%s", hf_json_text(value, "kept"));
+        else
+            json_object_set(hf_json_member(homes, home), uri, value);
+    }
+    json_object_foreach(homes, uri, value)
+    {
+        if (status == HF_OK)
+            status = plan_checkpoints(r, uri, value, &roots, sets, err);
+    }
+    for (size_t i = 0; status == HF_OK && i < sets->count && !sets->is_incomplete; i++)
+        keep_shared(r, &roots, sets->at[i]);
+    hf_roots_release(&roots);
+    return status == HF_OK && sets->is_incomplete ? hf_error_set(err, HF_NO_MEMORY, "out of memory")
+                                                  : status;
+}
+
+/* ---------------------------------------------------------------------------- the mirror */
+
+/* Two installations can mirror clusters of the same name to one target, so the directory must match too. */
+static enum hf_status plan_series(struct hf_retirement *r, struct hf_mirror_removal *removal,
+                                  const struct hf_mirror_series *series, struct hf_file_sets *sets,
+                                  struct hf_error *err)
+{
+    const json_t *names = hf_mirror_series_names(series);
+    const char *cluster = hf_json_text(names, "cluster");
+    const char *job = hf_json_text(names, "id");
+    char directory[HF_GC_FILES_PATH_MAX];
+    const bool is_known = spell(hf_json_text(names, "directory"), directory) &&
+                          json_object_get(r->directories, directory) != NULL &&
+                          json_object_get(r->jobs, job) != NULL;
+
+    if (cluster[0] != '\0' ? strcmp(cluster, r->cluster) != 0 : !is_known)
+        return HF_OK;
+    if (is_known && hf_json_text(r->jobs, job)[0] == '\0')
+        return hf_mirror_removal_plan(removal, series, sets, err);
+    struct hf_file_set *set = hf_mirror_removal_set(sets, series->uri, job);
+    if (set != NULL)
+        hf_file_set_keep(set, HF_CONFLICT, "%s",
+                         is_known
+                             ? hf_json_text(r->jobs, job)
+                             : "the daemon has no record of this job, which may run elsewhere. "
+                               "If it has ended, run `holdfast checkpoints delete DIR --ended`");
+    return HF_OK;
+}
+
+/* The name has the job's ID, unless the job's directory is not named after it. */
+static bool has_own_job(const struct hf_retirement *r, const char *series)
+{
+    const char *name = hf_location_name(series) + strlen("mirror-");
+
+    return strlen(name) > HF_GC_JOB_SIZE && json_object_getn(r->jobs, name, HF_GC_JOB_SIZE) != NULL;
+}
+
+static void keep_unread(struct hf_file_sets *sets, const char *uri, const struct hf_error *why)
+{
+    struct hf_file_set *set = hf_mirror_removal_set(sets, uri, "");
+
+    if (set != NULL)
+        hf_file_set_keep(set, HF_UNAVAILABLE, "%s", why->text);
+}
+
+enum hf_status hf_retirement_plan_mirror(struct hf_retirement *r, struct hf_mirror_removal *removal,
+                                         const char *uri, struct hf_file_sets *sets,
+                                         struct hf_error *err)
+{
+    json_auto_t *all = json_array();
+    char prefix[HF_MIRROR_PREFIX_SIZE];
+    struct hf_error why = {0};
+    enum hf_status status = HF_OK;
+
+    hf_mirror_removal_forget(removal);
+    hf_mirror_prefix_of_cluster(r->cluster, prefix);
+    if (hf_mirror_require_content(uri, &why) != HF_OK ||
+        hf_mirror_list_series(&removal->target, uri, all, &why) != HF_OK)
+        keep_unread(sets, uri, &why);
+    for (size_t i = 0; status == HF_OK && i < json_array_size(all); i++) {
+        const char *one = json_string_value(json_array_get(all, i));
+        const char *below = one + hf_path_size(uri, 0) + 1;
+        struct hf_mirror_series series;
+        if (!has_own_job(r, one) && strlen(one) > strlen(uri) &&
+            strncmp(below, prefix, strlen(prefix)) != 0)
+            continue;
+        const bool is_read = hf_mirror_series_read(&series, &removal->target, one, &why) == HF_OK;
+        if (is_read && hf_mirror_series_names(&series) != NULL)
+            status = plan_series(r, removal, &series, sets, err);
+        else if (has_own_job(r, one) && (!is_read || series.unread.status != HF_OK))
+            keep_unread(sets, one, is_read ? &series.unread : &why);
+        hf_mirror_series_release(&series);
+    }
+    return status == HF_OK && sets->is_incomplete ? hf_error_set(err, HF_NO_MEMORY, "out of memory")
+                                                  : status;
+}
