@@ -153,7 +153,7 @@ function recoveryCard(one) {
     last && h('div', null, h('p', null, 'Last restorable checkpoint: ', h('strong', null, group(last.id)), last.completed_ms > 0 && [', completed ', when(last.completed_ms)]),
       h('p', { class: 'soft' }, h('code', null, last.path))),
     h('div', null, h('p', { class: 'soft small' }, 'To find the newest restorable checkpoint and the command that restores it:'),
-      command('checkpoints', 'restore-advice', where, one.id))));
+      command('recover', where, one.id))));
 }
 
 const job = {

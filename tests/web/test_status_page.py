@@ -261,7 +261,7 @@ class Jobs(Case):
         text = self.browser.wait_text("2 recorded", "#failovers")
         self.assertRegex(text, r"(?s)resumed after .*91aa:6123 lost the leadership.*c4d7:6123 was elected.*resumed from checkpoint 31.*completed checkpoint 32")
         self.assertIn("holdfast events fraud/card-scoring", text)
-        self.assertIn(f"holdfast checkpoints restore-advice fraud/card-scoring {job}", self.browser.wait_text("passed the check", "#recovery"))
+        self.assertIn(f"holdfast recover fraud/card-scoring {job}", self.browser.wait_text("passed the check", "#recovery"))
 
     def test_a_job_shows_its_runs(self):
         _, job, path = self.one_job()
@@ -503,7 +503,7 @@ class Content(Case):
                 "return [document.querySelectorAll('main img, main script, main iframe, main b, main [onload], main [onerror]').length, "
                 "window.harmed ?? null, [...document.querySelectorAll('a')].filter(a => a.origin !== location.origin).length]")
             self.assertEqual((made, harmed, links), (0, None, 0), path)
-        self.assertEqual(shlex.split(self.browser.text("#recovery .command")), ["holdfast", "checkpoints", "restore-advice", f"default/{HOSTILE}", job])
+        self.assertEqual(shlex.split(self.browser.text("#recovery .command")), ["holdfast", "recover", f"default/{HOSTILE}", job])
         manager.stream.close()
         del self.scene.managers[f"default/{HOSTILE}"]
 
