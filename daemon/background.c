@@ -7,16 +7,13 @@
 #include "daemon/mirror/mirror_task.h"
 #include "daemon/orphans/admission_task.h"
 #include "daemon/orphans/scan_task.h"
+#include "daemon/recover/search_task.h"
 #include "daemon/usage/survey_task.h"
 #include "daemon/verify/check_task.h"
 
-const struct hf_task_kind *const hf_daemon_task_kinds[] = {&hf_collect_kind,
-                                                           &hf_survey_kind,
-                                                           &hf_verify_kind,
-                                                           &hf_mirror_kind,
-                                                           &hf_scan_kind,
-                                                           &hf_admission_kind,
-                                                           NULL};
+const struct hf_task_kind *const hf_daemon_task_kinds[] = {
+    &hf_collect_kind, &hf_survey_kind,    &hf_verify_kind,  &hf_mirror_kind,
+    &hf_scan_kind,    &hf_admission_kind, &hf_recover_kind, NULL};
 
 static bool runner_start(struct hf_daemon *d)
 {
@@ -44,8 +41,9 @@ static bool features_start(struct hf_daemon *d)
     d->surveyor =
         hf_surveyor_new(&d->loop, d->runner, &d->service, d->collector, &d->store.made_ms);
     d->checker = hf_checker_new(d->runner, &d->service, d->alerts, d->observer);
-    return d->scanner != NULL && d->admission_scans != NULL && d->collector != NULL &&
-           d->surveyor != NULL && d->checker != NULL;
+    d->searches = hf_searches_new(d->runner, &d->service);
+    return d->searches != NULL && d->scanner != NULL && d->admission_scans != NULL &&
+           d->collector != NULL && d->surveyor != NULL && d->checker != NULL;
 }
 
 enum hf_status hf_daemon_background_start(struct hf_daemon *d, struct hf_error *err)

@@ -24,6 +24,7 @@
 #include "daemon/common/internal_txn.h"
 #include "daemon/job_names.h"
 #include "daemon/purger.h"
+#include "daemon/recover/searches.h"
 #include "daemon/replica.h"
 #include "daemon/orphans/scanner.h"
 #include "daemon/security.h"
@@ -55,6 +56,7 @@ struct hf_daemon {
     struct hf_surveyor *surveyor;
     struct hf_observer *observer;
     struct hf_checker *checker;
+    struct hf_searches *searches;
     struct hf_mirrorer *mirrorer; /* NULL without mirror.target */
     struct hf_rpc *rpc;
     struct hf_security *security;

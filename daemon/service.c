@@ -267,6 +267,13 @@ static json_t *service_verify(struct hf_service *service, const struct hf_verify
     return hf_checker_request(hf_daemon_of(service)->checker, query);
 }
 
+static void service_recover(struct hf_service *service, struct hf_recover_query *query)
+{
+    struct hf_daemon *d = hf_daemon_of(service);
+
+    hf_searches_start(d->searches, d->rpc, query);
+}
+
 static void service_commit_refused(struct hf_service *service, const char *cluster_path,
                                    const char *job, const char *uri)
 {
@@ -322,6 +329,7 @@ const struct hf_service_ops hf_daemon_service_ops = {
     .recovery = service_recovery,
     .verify_jobs = service_verify_jobs,
     .verify = service_verify,
+    .recover = service_recover,
     .commit_refused = service_commit_refused,
     .mirror_hold = service_mirror_hold,
     .mirror_jobs = service_mirror_jobs,

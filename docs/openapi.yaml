@@ -1977,6 +1977,60 @@ paths:
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Error'}
+  /v1/recover:
+    get:
+      summary: Find a job's newest restorable state, as `holdfast recover` does
+      parameters:
+      - {name: name, in: query, required: true, schema: {type: string}, description: 'A job''s name or ID, or the name of a cluster with one job.'}
+      - {name: cluster, in: query, schema: {type: string}, description: 'The job''s cluster, as CLUSTER or NAMESPACE/CLUSTER.'}
+      - {name: namespace, in: query, schema: {type: string}, description: Search only this namespace.}
+      - {name: folder, in: query, schema: {type: string}, description: 'A further directory with checkpoints, savepoints or a mirror.'}
+      responses:
+        '200':
+          description: A job matches. The path is null unless the outcome is found.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [outcome, path, reason, runs]
+                properties:
+                  outcome: {type: string, enum: [found, no state, ambiguous, not checked, not restorable]}
+                  path: {type: string, nullable: true}
+                  reason: {type: string}
+                  id: {type: string}
+                  cluster: {type: string}
+                  verdict: {type: string, enum: [restorable, not restorable, not checked]}
+                  restore:
+                    type: object
+                    properties:
+                      from: {type: object, nullable: true}
+                      new_job_id: {type: boolean}
+                    additionalProperties: true
+                  command: {type: string}
+                  command_words: {type: array, items: {type: string}}
+                  skipped: {type: array, items: {type: object}}
+                  warnings: {type: array, items: {type: string}}
+                  notes: {type: array, items: {type: string}}
+                  end: {type: object}
+                  put_back: {type: object}
+                  runs:
+                    type: array
+                    items:
+                      type: object
+                      required: [id, state, newest]
+                      properties:
+                        id: {type: string}
+                        name: {type: string}
+                        cluster: {type: string}
+                        state: {type: string}
+                        newest: {type: object, nullable: true}
+                      additionalProperties: true
+                additionalProperties: true
+        default:
+          description: An error. The status field identifies the cause.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Error'}
   /v1/runs:
     get:
       summary: List the runs of jobs, newest first

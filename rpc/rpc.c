@@ -33,6 +33,31 @@ static void on_request(void *arg, struct hf_http_exchange *req)
     hf_guard(call, is_open ? HF_NEED_NOTHING : route->need, hf_route_is_of_cluster(route));
 }
 
+void hf_rpc_get(struct hf_rpc *rpc, const struct hf_identity *who, const char *target,
+                struct hf_http_local *local)
+{
+    struct hf_http_exchange *req = hf_http_local_request(rpc->http, target, local);
+
+    if (req == NULL) {
+        local->done(local);
+        return;
+    }
+    struct hf_call *call = hf_call_new(rpc, req);
+    if (call == NULL)
+        return;
+    const struct hf_route *route =
+        hf_router_find(rpc->routes, "GET", hf_http_path(req), call->params, &call->path_known);
+    call->route = route;
+    call->kind = route != NULL ? route->kind : NULL;
+    call->who = *who;
+    if (route == NULL ||
+        hf_identity_may(who, route->need, hf_route_is_of_cluster(route) ? call->params[0] : NULL,
+                        call->params[1]))
+        hf_call_start(call);
+    else
+        hf_call_refuse(call, HF_FORBIDDEN, "%s is not allowed to read this", who->name);
+}
+
 /* The owner is the call, or the stream or transfer that has taken the request over; NULL: it has
  * been answered. */
 static void on_closed(struct hf_http_exchange *req, enum hf_http_end end)

@@ -24,6 +24,11 @@ HF_MUST_USE enum hf_status hf_rpc_listen(struct hf_rpc *rpc, const char *address
  * must have come back before: they point into calls. */
 void hf_rpc_close(struct hf_rpc *rpc, void (*closed)(void *arg), void *arg);
 
+/* Serves a GET for the daemon itself, with the permissions of `who`. The route must not be a stream.
+ * `local->done` may be called within this function. */
+void hf_rpc_get(struct hf_rpc *rpc, const struct hf_identity *who, const char *target,
+                struct hf_http_local *local);
+
 /* Sends the leader map of this cluster to everyone who watches it. Call it once the change is
  * durable. */
 void hf_rpc_leader_changed(struct hf_rpc *rpc, const char *cluster_path);

@@ -19,6 +19,7 @@
 
 struct hf_access;
 struct hf_admission_query;
+struct hf_recover_query;
 struct hf_service;
 struct hf_znode_edit;
 struct hf_znode_users;
@@ -214,6 +215,8 @@ struct hf_service_ops {
     /* New references: the responses to GET /v1/verify/jobs and to POST /v1/verify. */
     json_t *(*verify_jobs)(struct hf_service *service, const struct hf_verify_query *query);
     json_t *(*verify)(struct hf_service *service, const struct hf_verify_query *query);
+    /* Searches for a job's newest state; see rpc/recover.h. */
+    void (*recover)(struct hf_service *service, struct hf_recover_query *query);
     /* A checkpoint of the job was refused, because no `folder` rule allows `uri`. May be NULL. */
     void (*commit_refused)(struct hf_service *service, const char *cluster_path, const char *job,
                            const char *uri);

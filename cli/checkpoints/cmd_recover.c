@@ -1,10 +1,12 @@
 /* `holdfast recover`: the newest restorable state of one job, with an offer to put missing files back. */
+#include "base/uri.h"
 #include "cli/checkpoints/restore_output.h"
 #include "cli/checkpoints/restore_search.h"
 #include "cli/common/command.h"
 #include "cli/common/confirm.h"
 #include "cli/common/ha_sources.h"
 #include "cli/common/output.h"
+#include "cli/common/settings.h"
 #include "maintenance/inventory/missing_files.h"
 
 static bool is_set(const json_t *object, const char *key)
@@ -51,16 +53,31 @@ static bool confirm(struct hf_cli *cli, const struct hf_restore_result *result, 
     return false;
 }
 
+static bool has_remote_trash(const struct hf_restore_result *result)
+{
+    const json_t *file;
+    size_t i;
+
+    json_array_foreach(json_object_get(result->put_back, "files"), i, file)
+    {
+        if (hf_uri_is_remote(hf_json_text(file, "directory")))
+            return true;
+    }
+    return false;
+}
+
 /* Searches again, so that the answer is the verifier's. */
 static int put_back(struct hf_cli *cli, struct hf_restore_access *access,
                     const struct hf_restore_result *before)
 {
     json_t *offer = json_object_get(before->answer, "put_back");
+    char state_dir[HF_GC_FILES_PATH_MAX] = "";
     struct hf_restore_result after = {0};
     struct hf_error err = {0};
 
-    if (hf_missing_files_put_back(before->put_back, &access->places, &access->mirrors, &err) !=
-        HF_OK)
+    if ((hf_cli_state_dir(cli, state_dir, &err) != HF_OK && has_remote_trash(before)) ||
+        hf_missing_files_put_back(before->put_back, &access->places, &access->mirrors, state_dir,
+                                  &err) != HF_OK)
         return hf_cli_fail(&err);
     if (is_text(cli))
         hf_cli_print(cli->out, "\n%lld file(s) put back\n", (long long)hf_json_int(offer, "files"));
@@ -114,7 +131,8 @@ const struct hf_cli_command hf_command_recover = {
         "directory or a mirror, and needs no daemon.",
     .run = run_recover,
     .options = HF_CLI_DAEMON HF_CLI_HA_SOURCE
-    "holdfast file namespace all-namespaces config to-config folder storage older-than",
+    "holdfast file namespace all-namespaces config to-config folder storage older-than "
+    "state-dir",
     .outputs = "json name",
     .changes = true,
     .confirms = true,

@@ -3,7 +3,6 @@
 #include "base/text.h"
 #include "base/uri.h"
 #include "cli/checkpoints/restore_output.h"
-#include "cli/checkpoints/restore_peers.h"
 #include "cli/checkpoints/restore_search.h"
 #include "cli/checkpoints/scope.h"
 #include "cli/common/client.h"
@@ -21,7 +20,7 @@ struct advice {
     /* Without a cluster: the directory that is searched, or "". */
     char directory[HF_GC_FILES_PATH_MAX];
     struct hf_restore_access *access;
-    struct hf_restore_peers peers;
+    struct hf_peers peers;
     struct hf_error unread_records;
     json_t *jobs;
     /* A script will restore the named job from the output, so it is printed at the end. */
@@ -221,7 +220,7 @@ static int advise_all(struct hf_cli *cli, struct hf_restore_access *access)
         status = hf_cli_unused(cli, &err, "%s outside a mirror",
                                cli->opt.all ? "--all" : "--older-than");
     hf_inventory_release(&a.visitor.is);
-    json_decref(a.peers.at_daemon);
+    hf_peers_release(&a.peers);
     const bool is_unknown = (status == HF_OK || status == HF_NOT_FOUND) &&
                             json_array_size(jobs) == 0 && a.directory[0] == '\0' &&
                             cli->args[0] != NULL && !has_job_name(cli) && !hf_ha_sources_given(cli);

@@ -1,5 +1,6 @@
 /* `holdfast usage`: what a bucket or directory holds, and how much of it can be reclaimed. */
 #include "base/memory.h"
+#include "base/shell_word.h"
 #include "base/text.h"
 #include "cli/checkpoints/folder_survey.h"
 #include "cli/checkpoints/gc_plan.h"
@@ -54,7 +55,7 @@ static const char *command_of(const struct hf_cli *cli, const struct hf_survey *
     hf_buf_append_string(line, is_prune ? "holdfast prune"
                                : is_job ? "holdfast gc run --job-folder"
                                         : "holdfast gc run --folder");
-    hf_cli_word_add(line, survey->uri);
+    hf_shell_word_add(line, survey->uri);
     if (!is_job && hf_gc_names_ha(cli))
         hf_cli_options_add(cli, "older-than keep savepoints-older-than", line);
     hf_cli_options_add(cli, "min-age unrelated timeout", line);

@@ -2,78 +2,36 @@
 #include "cli/checkpoints/restore.h"
 #include "cli/common/client.h"
 #include "cli/common/daemon_api.h"
-#include "cli/common/ha_sources.h"
 #include "cli/common/job_names.h"
 #include "cli/common/list.h"
 #include "cli/common/names.h"
 #include "cli/common/output.h"
 #include "maintenance/inventory/daemon_jobs.h"
 
-/* The options for reading the daemon's ZooKeeper tree. `cli` must not be freed before the copy. */
-static struct hf_cli on_tree(const struct hf_cli *cli)
-{
-    struct hf_cli copy = *cli;
-
-    copy.opt.zookeeper = HF_DAEMON_TREE;
-    return copy;
-}
-
 enum hf_status hf_restore_from_tree(struct hf_restore_visitor *visitor, const char *cluster,
                                     bool is_one_of_many, struct hf_error *err)
 {
-    struct hf_cli *cli = visitor->cli;
-    struct hf_cli tree = on_tree(cli);
+    const struct hf_daemon_api api = hf_cli_daemon_api(visitor->cli);
 
-    visitor->cli = &tree;
-    enum hf_status status = hf_restore_from_stock_flink(visitor, cluster, is_one_of_many, err);
-    visitor->cli = cli;
-    return status;
+    return hf_inventory_of_daemon_tree(&visitor->is, &api, cluster, is_one_of_many, err);
 }
 
-struct reading {
-    struct hf_restore_visitor *visitor;
-    struct hf_cli tree;
-    struct hf_ha_sources *sources;
-};
-
-static const struct hf_evidence *read_tree(void *arg, const char *id)
+static void fill_name(void *cli, const char *path, json_t *job)
 {
-    struct reading *r = arg;
-    const struct hf_evidence *evidence = NULL;
-    struct hf_error why = {0};
-
-    if (hf_daemon_tree_find(&r->tree, id) == NULL)
-        return NULL;
-    enum hf_status status = hf_ha_sources_observe(&r->tree, id, &r->sources, &evidence, &why);
-    if (status != HF_OK && status != HF_NOT_FOUND) {
-        hf_cli_warn("the HA metadata of cluster %s was not checked: %s", id, why.text);
-        r->visitor->is.is_incomplete = true;
-    }
-    return evidence;
-}
-
-static void fill_name(void *arg, const char *path, json_t *job)
-{
-    const struct reading *r = arg;
-
-    hf_cli_job_name_fill(r->visitor->cli, path, job, false);
+    hf_cli_job_name_fill(cli, path, job, false);
 }
 
 enum hf_status hf_restore_from_daemon(struct hf_restore_visitor *visitor, const char *path,
                                       bool is_one_of_many, struct hf_error *err)
 {
-    struct reading r = {.visitor = visitor, .tree = on_tree(visitor->cli)};
     const struct hf_daemon_cluster_request request = {.api = hf_cli_daemon_api(visitor->cli),
                                                       .path = path,
                                                       .is_one_of_many = is_one_of_many,
                                                       .skips_observed = visitor->skips_observed,
                                                       .fill_name = fill_name,
-                                                      .read_tree = read_tree,
-                                                      .arg = &r};
+                                                      .arg = visitor->cli};
 
-    enum hf_status status = hf_inventory_of_daemon(&visitor->is, &request, err);
-    hf_ha_sources_close(r.sources);
-    return status;
+    return hf_inventory_of_daemon(&visitor->is, &request, err);
 }
 
 static void note_failure(enum hf_status *worst, enum hf_status status)

@@ -6,7 +6,7 @@
 #include "cli/common/follow_up.h"
 #include "cli/common/ha_service.h"
 #include "cli/common/output.h"
-#include "gc/files.h"
+#include "maintenance/inventory/answer_commands.h"
 
 #include <string.h>
 
@@ -14,76 +14,46 @@ enum { RUNS_SHOWN_MAX = 5 };
 
 /* ------------------------------------------------------------------------------ commands */
 
-static void set_command(json_t *object, const struct hf_buf *line)
+struct options {
+    const struct hf_cli *cli;
+    const struct hf_cli *stock;
+};
+
+static void add_kubectl_options(const void *arg, struct hf_buf *line)
 {
-    if (line->failed == HF_OK)
-        json_object_set_new(object, "command", json_stringn((const char *)line->data, line->size));
+    const struct hf_cli *stock = ((const struct options *)arg)->stock;
+
+    if (hf_ha_names_kubernetes(&stock->opt))
+        hf_cli_access_add(stock, HF_ACCESS_KUBERNETES, line);
 }
 
-static void add_start_command(const struct hf_cli *stock, json_t *entry)
+static void add_recover_options(const void *arg, bool is_directory, struct hf_buf *line)
 {
-    hf_auto_buf struct hf_buf line = HF_BUF((size_t)8 * HF_GC_FILES_PATH_MAX);
-    const json_t *words = json_object_get(entry, "command_words");
-    const bool is_patch = json_object_get(entry, "resource") != NULL;
-    char word[2 * HF_GC_FILES_PATH_MAX];
+    const struct hf_cli *cli = ((const struct options *)arg)->cli;
 
-    if (words == NULL)
-        return;
-    hf_buf_append_string(&line, json_string_value(json_array_get(words, 0)));
-    if (is_patch && hf_ha_names_kubernetes(&stock->opt))
-        hf_cli_access_add(stock, HF_ACCESS_KUBERNETES, &line);
-    for (size_t i = 1; i < json_array_size(words); i++) {
-        if (!hf_cli_shell_word(json_string_value(json_array_get(words, i)), word, sizeof word))
-            return;
-        hf_buf_append_format(&line, " %s", word);
-    }
-    if (!is_patch)
-        hf_buf_append_string(&line, " JAR [ARGUMENTS]");
-    set_command(entry, &line);
-}
-
-/* The `holdfast recover` command for one job, with the options of this command line. */
-static void add_recover_command(const struct hf_cli *cli, const char *where, bool is_directory,
-                                const char *job, json_t *object)
-{
-    hf_auto_buf struct hf_buf line = HF_BUF((size_t)8 * HF_GC_FILES_PATH_MAX);
-
-    hf_buf_append_string(&line, "holdfast recover");
-    if (where[0] != '\0')
-        hf_cli_word_add(&line, where);
-    if (job[0] != '\0')
-        hf_cli_word_add(&line, job);
-    hf_cli_options_add(cli, "config flink-conf to-config storage", &line);
+    hf_cli_options_add(cli, "config flink-conf to-config storage state-dir", line);
     if (!is_directory || cli->args[0] != NULL)
-        hf_cli_options_add(cli, "folder", &line);
+        hf_cli_options_add(cli, "folder", line);
     if (!is_directory)
         hf_cli_options_add(cli,
                            HF_CLI_DAEMON
                            "kubernetes kubeconfig context file zookeeper "
                            "zookeeper-root holdfast",
-                           &line);
-    set_command(object, &line);
+                           line);
 }
 
 void hf_restore_add_commands(const struct hf_cli *cli, const struct hf_cli *stock,
                              const char *directory, json_t *entry)
 {
-    json_t *put_back = json_object_get(entry, "put_back");
-    const char *cluster = hf_text_or(hf_json_text(entry, "cluster"), hf_text_or(cli->args[0], ""));
-    json_t *run;
-    size_t i;
+    const struct options options = {cli, stock};
+    const struct hf_command_context context = {.directory = directory,
+                                               .cluster = cli->args[0],
+                                               .names_put_back = !cli->command->changes,
+                                               .add_kubectl_options = add_kubectl_options,
+                                               .add_recover_options = add_recover_options,
+                                               .arg = &options};
 
-    add_start_command(stock, entry);
-    if (put_back != NULL && !cli->command->changes)
-        add_recover_command(cli, hf_text_or(directory, cluster), directory != NULL,
-                            hf_json_text(entry, "id"), put_back);
-    json_array_foreach(json_object_get(entry, "runs"), i, run)
-    {
-        const char *own = hf_json_text(run, "directory");
-        const char *where = hf_text_or(own, hf_text_or(directory, hf_json_text(run, "cluster")));
-        add_recover_command(cli, where, own[0] != '\0' || directory != NULL,
-                            own[0] != '\0' ? "" : hf_json_text(run, "id"), run);
-    }
+    hf_answer_add_commands(entry, &context);
 }
 
 /* ---------------------------------------------------------------------------------- text */

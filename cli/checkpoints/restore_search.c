@@ -3,17 +3,14 @@
 #include "base/memory.h"
 #include "base/text.h"
 #include "cli/checkpoints/restore_output.h"
-#include "cli/checkpoints/restore_peers.h"
 #include "cli/checkpoints/scope.h"
-#include "cli/common/client.h"
 #include "cli/common/command.h"
 #include "cli/common/daemon_api.h"
 #include "cli/common/ha_sources.h"
 #include "cli/common/installation.h"
-#include "cli/common/job_names.h"
 #include "cli/common/roots.h"
 #include "cli/common/settings.h"
-#include "maintenance/inventory/job_search.h"
+#include "maintenance/inventory/daemon_search.h"
 #include "maintenance/mirror/series.h"
 
 #include <unistd.h>
@@ -108,21 +105,38 @@ enum hf_status hf_restore_add_records(struct hf_restore_visitor *visitor,
                                       struct hf_error *err)
 {
     const struct hf_daemon_api api = hf_cli_daemon_api(visitor->cli);
-    json_auto_t *mirror = NULL;
 
-    enum hf_status status =
-        hf_run_records_load(&visitor->is.runs, &api, namespace_of(visitor->cli, name), err);
-    if (status == HF_OK)
-        status = hf_cli_get(visitor->cli, "/v1/mirror/jobs?limit=1", &mirror, err);
-    snprintf(access->mirror, sizeof access->mirror, "%s", hf_json_text(mirror, "target"));
-    if (access->mirror[0] != '\0')
-        hf_storage_index_add_mirror(&visitor->is.index, access->mirror);
-    return status == HF_NOT_FOUND ? HF_OK : status;
+    return hf_daemon_records_load(&visitor->is, &api, namespace_of(visitor->cli, name),
+                                  access->mirror, err);
+}
+
+/* The files of -f cannot be read again if they are stdin. */
+static bool reads_stdin(const struct hf_cli *cli)
+{
+    for (size_t i = 0; i < cli->opt.file.count; i++) {
+        if (strcmp(cli->opt.file.at[i], "-") == 0)
+            return true;
+    }
+    return false;
+}
+
+void hf_restore_peers_attach(struct hf_peers *peers, struct hf_restore_visitor *visitor,
+                             struct hf_inventory_job *job)
+{
+    struct hf_cli *cli = visitor->cli;
+    const struct hf_peer_sources sources = {
+        .roots = hf_cli_roots_loader(cli),
+        .no_roots = reads_stdin(cli) ? "standard input cannot be read twice; use -f FILE" : NULL,
+        .api = hf_cli_daemon_api(cli),
+        .has_daemon = hf_cli_daemon_is_source(cli),
+        .is_from_stock_flink = hf_ha_sources_given(cli)};
+
+    hf_peers_attach(peers, &sources, &visitor->is, job);
 }
 
 struct search {
     struct hf_restore_visitor visitor;
-    struct hf_restore_peers peers;
+    struct hf_peers peers;
     struct hf_job_search is;
     struct hf_restore_access *access;
     /* The options with the context's Kubernetes and ZooKeeper. */
@@ -137,49 +151,6 @@ static void visit(struct hf_inventory *inventory, struct hf_inventory_job *job)
 
     hf_restore_peers_attach(&s->peers, &s->visitor, job);
     hf_job_search_add(&s->is, job);
-}
-
-/* The plugin's HA metadata is newer than the last poll of a JobManager. */
-static enum hf_status visit_cluster(struct search *s, const json_t *cluster, struct hf_error *err)
-{
-    const char *ha = hf_json_text(cluster, "ha");
-    char path[HF_CLI_PATH_MAX];
-
-    if (!hf_cli_entry_path(s->visitor.cli, cluster, path, sizeof path))
-        return hf_error_set(err, HF_INVALID, "the name of a cluster is too long");
-    s->visitor.is.jobs = json_object_get(cluster, "jobs");
-    s->visitor.skips_observed = strcmp(ha, "holdfast") == 0;
-    enum hf_status status = hf_restore_from_daemon(&s->visitor, path, false, err);
-    if (status == HF_NOT_FOUND && strcmp(ha, "zookeeper") == 0)
-        status = hf_restore_from_tree(&s->visitor, hf_json_text(cluster, "cluster"), false, err);
-    s->visitor.is.jobs = NULL;
-    return status == HF_NOT_FOUND ? HF_OK : status;
-}
-
-static enum hf_status search_daemon(struct search *s, struct hf_error *err)
-{
-    struct hf_cli *cli = s->visitor.cli;
-    char path[HF_CLI_PATH_MAX];
-    json_auto_t *jobs = NULL;
-    const char *name;
-    json_t *each;
-    size_t i;
-
-    enum hf_status status = hf_cli_jobs_get(cli, namespace_of(cli, cli->args[0]), NULL, &jobs, err);
-    json_array_foreach(jobs, i, each)
-    {
-        if (hf_cli_entry_path(cli, each, path, sizeof path))
-            hf_cli_job_name_fill(cli, path, each, true);
-    }
-    json_auto_t *clusters = hf_job_search_select(&s->is, jobs);
-    json_object_foreach(clusters, name, each)
-    {
-        if (status == HF_OK)
-            status = visit_cluster(s, each, err);
-    }
-    if (status == HF_OK)
-        hf_job_search_records(&s->is);
-    return status;
 }
 
 /* ---------------------------------------------------------------------------- the search */
@@ -211,6 +182,7 @@ static void note_unread(struct search *s, const char *source, const struct hf_er
 static enum hf_status search_sources(struct search *s, struct hf_error *err)
 {
     struct hf_cli *cli = s->visitor.cli;
+    const struct hf_daemon_api api = hf_cli_daemon_api(cli);
     const bool names_source = hf_ha_sources_given(cli) || cli->opt.holdfast;
     struct hf_error why = {0};
 
@@ -236,7 +208,7 @@ static enum hf_status search_sources(struct search *s, struct hf_error *err)
     if (status == HF_UNAVAILABLE && !has_daemon && s->folder[0] != '\0')
         asks_daemon = false;
     if (asks_daemon && status == HF_OK)
-        status = search_daemon(s, &why);
+        status = hf_daemon_search(&s->is, &api, namespace_of(cli, cli->args[0]), &why);
     if (asks_daemon && status != HF_OK && status != HF_UNAVAILABLE)
         return hf_error_set(err, status, "%s", why.text);
     if (asks_daemon && status != HF_OK)
@@ -339,7 +311,7 @@ enum hf_status hf_restore_search(struct hf_cli *cli, struct hf_restore_access *a
         hf_restore_add_commands(cli, &s.stock, hf_text_or(s.directory, NULL), out->answer);
     hf_job_search_release(&s.is);
     hf_inventory_release(&s.visitor.is);
-    json_decref(s.peers.at_daemon);
+    hf_peers_release(&s.peers);
     return status;
 }
 

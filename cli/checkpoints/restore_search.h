@@ -4,6 +4,7 @@
 #define HF_CLI_CHECKPOINTS_RESTORE_SEARCH_H
 
 #include "cli/checkpoints/restore.h"
+#include "maintenance/inventory/peers.h"
 
 /* Zero it. It must stay where it is. */
 struct hf_restore_access {
@@ -29,6 +30,10 @@ void hf_restore_add_roots(struct hf_restore_visitor *visitor);
 HF_MUST_USE enum hf_status hf_restore_add_records(struct hf_restore_visitor *visitor,
                                                   struct hf_restore_access *access,
                                                   const char *name, struct hf_error *err);
+
+/* As hf_peers_attach, with the sources that the options name. */
+void hf_restore_peers_attach(struct hf_peers *peers, struct hf_restore_visitor *visitor,
+                             struct hf_inventory_job *job);
 
 struct hf_restore_result {
     /* The entry for hf_restore_print; with HF_CONFLICT, for hf_restore_refuse. */

@@ -96,12 +96,7 @@ static void read_tree(struct relay *r)
 {
     struct hf_cli *cli = r->visitor.cli;
     const char *const parents[] = {hf_json_text(r->resource, "namespace"), "default"};
-    struct hf_cli alone = *cli;
 
-    alone.opt.kubernetes = false;
-    alone.opt.kubeconfig = alone.opt.context = NULL;
-    alone.opt.file.count = 0;
-    r->visitor.cli = &alone;
     for (size_t i = 0; i < HF_COUNT_OF(parents) && !r->has_visited; i++) {
         char name[HF_CLI_CELL_SIZE];
         struct hf_error ignored;
@@ -110,7 +105,6 @@ static void read_tree(struct relay *r)
         if (id != NULL && hf_restore_from_tree(&r->visitor, id, false, &ignored) != HF_OK)
             break;
     }
-    r->visitor.cli = cli;
     hf_roots_release(&r->visitor.is.roots);
 }
 

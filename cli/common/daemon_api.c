@@ -1,7 +1,6 @@
 #include "cli/common/daemon_api.h"
 
 #include "cli/common/client.h"
-#include "cli/common/names.h"
 
 static enum hf_status get(void *arg, const char *path, json_t **out, struct hf_error *err)
 {
@@ -18,13 +17,7 @@ static enum hf_status get_bytes(void *arg, const char *path, const char *digest,
                           : hf_cli_send(arg, &request, &answer, err);
 }
 
-static bool cluster_path(void *arg, const json_t *entry, char *out, size_t size)
-{
-    return hf_cli_entry_path(arg, entry, out, size);
-}
-
 struct hf_daemon_api hf_cli_daemon_api(struct hf_cli *cli)
 {
-    return (struct hf_daemon_api){
-        .get = get, .get_bytes = get_bytes, .cluster_path = cluster_path, .arg = cli};
+    return (struct hf_daemon_api){.get = get, .get_bytes = get_bytes, .arg = cli};
 }

@@ -3,41 +3,10 @@
 #include "backends/common/json_buf.h"
 #include "cli/common/client.h"
 #include "cli/common/command.h"
+#include "cli/common/daemon_api.h"
+#include "maintenance/inventory/daemon_roots.h"
 
 #include <string.h>
-
-/* The daemon drops a list between two pages if the leader changes or many clients read at once. */
-enum { ATTEMPTS_MAX = 4 };
-
-static enum hf_status pages_read(struct hf_cli *cli, struct hf_roots *roots, struct hf_error *err)
-{
-    char after[HF_CLI_PATH_MAX] = "";
-
-    do {
-        json_auto_t *page = NULL;
-        const json_t *entry;
-        size_t i;
-        enum hf_status status = hf_cli_get_at(cli, &page, err, "/v1/roots?limit=5000%s%s",
-                                              after[0] != '\0' ? "&after=" : "", after);
-        if (status != HF_OK)
-            return status;
-        const json_t *entries = json_object_get(page, "roots");
-        const char *next = hf_json_text(page, "next");
-        after[0] = '\0';
-        if (!json_is_array(entries) ||
-            (next[0] != '\0' && !hf_cli_segment(next, after, sizeof after)))
-            return hf_error_set(err, HF_FOREIGN, "the response is not a list of roots");
-        json_array_foreach(entries, i, entry) hf_roots_add_json(roots, entry);
-        hf_services_add_id(&roots->services, HF_SERVICE_HOLDFAST, hf_json_text(page, "store_id"));
-        roots->objects =
-            json_is_true(json_object_get(page, "objects")) ? HF_OBJECTS_LISTED : HF_OBJECTS_OMITTED;
-        if (hf_json_text(page, "incomplete")[0] != '\0')
-            hf_roots_fail(roots, HF_CORRUPT, "%s", hf_json_text(page, "incomplete"));
-        if (hf_json_text(page, "not_checked")[0] != '\0')
-            hf_roots_not_checked(roots, "%s", hf_json_text(page, "not_checked"));
-    } while (after[0] != '\0');
-    return HF_OK;
-}
 
 /* An older daemon does not list its store's ID with the roots. */
 static void identify(struct hf_cli *cli, bool has_answered, struct hf_services *services)
@@ -57,12 +26,9 @@ void hf_cli_daemon_roots(struct hf_cli *cli, struct hf_roots *roots)
 {
     struct hf_roots listed = {.count = 0};
     struct hf_error err = {0};
-    enum hf_status status = HF_CONFLICT;
+    const struct hf_daemon_api api = hf_cli_daemon_api(cli);
 
-    for (int i = 0; i < ATTEMPTS_MAX && status == HF_CONFLICT; i++) {
-        hf_roots_release(&listed);
-        status = pages_read(cli, &listed, &err);
-    }
+    enum hf_status status = hf_daemon_roots_read(&api, &listed, &err);
     if (status == HF_NOT_FOUND)
         hf_roots_fail(roots, HF_UNAVAILABLE,
                       "the daemon is too old to list the checkpoints that its jobs need "

@@ -2,7 +2,7 @@
 
 #include "backends/kubernetes/kubernetes_selection.h"
 #include "base/memory.h"
-#include "base/redact.h"
+#include "base/shell_word.h"
 #include "base/text.h"
 #include "cli/common/command.h"
 #include "cli/common/ha_service.h"
@@ -16,24 +16,12 @@
 #include <stdlib.h>
 #include <string.h>
 
-void hf_cli_word_add(struct hf_buf *line, const char *text)
-{
-    char word[2 * HF_GC_FILES_PATH_MAX];
-
-    if (!hf_cli_shell_word(text, word, sizeof word)) {
-        line->failed = HF_TOO_LARGE;
-        return;
-    }
-    hf_redact_urls(word);
-    hf_buf_append_format(line, " %s", word);
-}
-
 void hf_cli_option_add(struct hf_buf *line, const char *option, const char *value)
 {
     if (value == NULL)
         return;
     hf_buf_append_format(line, " --%s", option);
-    hf_cli_word_add(line, value);
+    hf_shell_word_add(line, value);
 }
 
 void hf_cli_location_add(struct hf_buf *line, const char *option, const char *location)

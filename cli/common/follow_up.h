@@ -30,8 +30,6 @@ void hf_cli_access_print(const struct hf_cli *cli, unsigned access, FILE *out);
 void hf_cli_kubernetes_add(const char *kubeconfig, const char *context, bool has_one_context,
                            struct hf_buf *line);
 
-/* Appends " TEXT", quoted for a shell. */
-void hf_cli_word_add(struct hf_buf *line, const char *text);
 /* Appends " --OPTION VALUE", or nothing if the value is NULL. */
 void hf_cli_option_add(struct hf_buf *line, const char *option, const char *value);
 /* The same for a URI or a path, which becomes absolute. A pipe cannot be read again, so its value is

@@ -179,10 +179,10 @@ enum hf_status hf_ha_sources_set_zookeeper(struct hf_cli *cli, struct hf_ha_sour
     settings->zookeeper_root = root != NULL ? root : "/flink";
     if (!hf_daemon_tree_is_named(hosts))
         return HF_OK;
-    sources->login.hosts = sources->tree.name;
-    sources->login.remote = &sources->tree.remote;
+    sources->login.hosts = sources->tree.znodes.name;
+    sources->login.remote = &sources->tree.znodes.remote;
     if (root == NULL)
-        settings->zookeeper_root = sources->tree.root;
+        settings->zookeeper_root = sources->tree.znodes.root;
     return hf_daemon_tree_open(&sources->tree, cli, hosts, err);
 }
 

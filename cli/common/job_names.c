@@ -2,29 +2,13 @@
  * read yet or that exceeds its limits. A graph is read once, also with --watch. */
 #include "cli/common/job_names.h"
 
-#include "cli/common/client.h"
+#include "cli/common/daemon_api.h"
 #include "cli/common/output.h"
-#include "gc/formats/job_name.h"
+#include "maintenance/inventory/daemon_jobs.h"
 
 #include <string.h>
 
 enum { GRAPHS_MAX = 200, BYTES_MAX = 4 * 1024 * 1024 };
-
-/* A text, or null if the graph has no name. NULL: the daemon does not return the graph. */
-static json_t *name_read(struct hf_cli *cli, const char *path)
-{
-    json_auto_t *info = NULL;
-    struct hf_error ignored;
-    char name[256];
-
-    if (hf_cli_get_at(cli, &info, &ignored, "%s/info", path) != HF_OK)
-        return NULL;
-    hf_auto_buf struct hf_buf bytes = HF_BUF((size_t)hf_json_int(info, "size") + BYTES_MAX);
-    if (hf_cli_get_bytes(cli, path, hf_cli_text(info, "digest", ""), &bytes, &ignored) != HF_OK ||
-        hf_job_name_read(hf_buf_bytes(&bytes), name, sizeof name) != HF_OK)
-        return NULL;
-    return name[0] != '\0' ? json_string(name) : json_null();
-}
 
 /* Warns at the first graph that exceeds a limit. */
 static bool exceeds_limits(const json_t *graph, size_t graphs_read)
@@ -60,7 +44,8 @@ void hf_cli_job_name_fill(struct hf_cli *cli, const char *cluster, json_t *job, 
     snprintf(path, sizeof path, "%s/graphs/%.32s", cluster, hf_cli_text(job, "id", ""));
     if (json_object_get(names, path) == NULL &&
         (is_unlimited || !exceeds_limits(graph, json_object_size(names)))) {
-        json_t *name = name_read(cli, path);
+        const struct hf_daemon_api api = hf_cli_daemon_api(cli);
+        json_t *name = hf_daemon_graph_name(&api, path);
         json_object_set_new(names, path, name != NULL ? name : json_null());
     }
     if (json_object_get(names, path) != NULL) {

@@ -34,11 +34,6 @@ void hf_cli_print_made(FILE *out, const char *text, size_t size);
 /* Writes to stderr in one piece and without escaping, for progress.c, which has no foreign text. */
 void hf_cli_print_progress(const char *text, size_t size);
 
-/* Quotes a text as one word of a shell command that people are to paste: in
- * single quotes where it needs them, invisible bytes as $'\xXX' (bash, zsh and
- * ksh read that). False: out is too small, and no command should be shown. */
-bool hf_cli_shell_word(const char *text, char *out, size_t size);
-
 /* Writes a string literal to stderr if SIGINT ends the process. */
 void hf_cli_print_on_interrupt(const char *literal);
 

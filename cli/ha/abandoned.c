@@ -4,6 +4,7 @@
 
 #include "base/mutant.h"
 #include "base/yarn.h"
+#include "base/shell_word.h"
 #include "cli/common/client.h"
 #include "cli/common/job_names.h"
 #include "cli/common/names.h"
@@ -34,7 +35,7 @@ const char *hf_abandoned_command(const struct hf_cli *cli, const struct hf_orpha
         return NULL;
     snprintf(name, sizeof name, "%s/%s", cluster->namespace_, cluster->id);
     snprintf(out, HF_ABANDONED_COMMAND_SIZE, "holdfast clusters delete %s%s",
-             hf_cli_shell_word(name, word, sizeof word) ? word : "CLUSTER",
+             hf_shell_word(name, word, sizeof word) ? word : "CLUSTER",
              hf_cli_access_text(cli, HF_ACCESS_DAEMON, access));
     return out;
 }

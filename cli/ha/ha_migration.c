@@ -68,12 +68,13 @@ static enum hf_status check_permitted(const struct hf_ha_place *p, struct hf_err
 static enum hf_status extend_root(struct hf_daemon_tree *tree, const char *parent,
                                   struct hf_error *err)
 {
-    size_t used = hf_path_size(tree->root, 0);
-    size_t left = sizeof tree->root - used;
+    size_t used = hf_path_size(tree->znodes.root, 0);
+    size_t left = sizeof tree->znodes.root - used;
 
-    if ((size_t)snprintf(tree->root + used, left, "/%s", parent) < left)
+    if ((size_t)snprintf(tree->znodes.root + used, left, "/%s", parent) < left)
         return HF_OK;
-    return hf_error_set(err, HF_INVALID, "the ZooKeeper root %.200s… is too long", tree->root);
+    return hf_error_set(err, HF_INVALID, "the ZooKeeper root %.200s… is too long",
+                        tree->znodes.root);
 }
 
 /* To a command that involves only ZooKeeper, such as `export`, NAMESPACE/CLUSTER is one cluster-id.

@@ -1,6 +1,7 @@
 #include "cli/ha/import_target.h"
 
 #include "base/mutant.h"
+#include "base/shell_word.h"
 #include "cli/common/confirm.h"
 #include "cli/common/follow_up.h"
 #include "cli/common/output.h"
@@ -110,7 +111,7 @@ static void print_undo_command(const struct hf_import_target *t)
     hf_auto_buf struct hf_buf line = HF_BUF(HF_CLI_ACCESS_SIZE);
     char word[2 * HF_GC_FILES_PATH_MAX];
 
-    if (t->note[0] == '\0' || !hf_cli_shell_word(t->note, word, sizeof word))
+    if (t->note[0] == '\0' || !hf_shell_word(t->note, word, sizeof word))
         return;
     hf_cli_access_add(
         t->cli, (t->cli->answered[0] != '\0' ? HF_ACCESS_DAEMON : 0) | HF_ACCESS_STORAGE, &line);

@@ -3,6 +3,7 @@
  * JSON by itself. */
 #include "cli/ha/orphans_output.h"
 
+#include "base/shell_word.h"
 #include "cli/common/daemon_tree.h"
 #include "cli/common/follow_up.h"
 #include "cli/common/output.h"
@@ -211,7 +212,7 @@ static void print_undo(const struct hf_cli *cli, FILE *out, const char *purpose,
 {
     char word[2 * HF_GC_FILES_PATH_MAX];
 
-    if (!hf_cli_shell_word(archive, word, sizeof word))
+    if (!hf_shell_word(archive, word, sizeof word))
         return;
     hf_cli_print(out, "%s, run: holdfast undo %s", purpose, word);
     hf_cli_access_print(cli,

@@ -1,5 +1,6 @@
 #include "cli/ha/undo_owners.h"
 
+#include "base/shell_word.h"
 #include "cli/common/command.h"
 #include "cli/common/follow_up.h"
 #include "cli/common/output.h"
@@ -20,8 +21,8 @@ static void print_remedy(const char *uri, const json_t *entry)
     hf_buf_append_string(&line, uri[0] == '/' ? "chown -R" : "hdfs dfs -chown -R");
     if (uri[0] == '/')
         hf_cli_option_add(&line, "from", hf_cli_text(entry, "now", ""));
-    hf_cli_word_add(&line, hf_cli_text(entry, "owner", ""));
-    hf_cli_word_add(&line, uri);
+    hf_shell_word_add(&line, hf_cli_text(entry, "owner", ""));
+    hf_shell_word_add(&line, uri);
     if (hf_buf_append_u8(&line, 0))
         hf_cli_print(stderr, "  %s\n", (const char *)line.data);
 }

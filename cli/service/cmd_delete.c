@@ -2,6 +2,7 @@
  * the plan's ID still describes its data (store/catalog_deletion.h). */
 #include "base/memory.h"
 #include "cli/checkpoints/file_removal.h"
+#include "base/shell_word.h"
 #include "cli/common/client.h"
 #include "cli/common/command.h"
 #include "cli/common/confirm.h"
@@ -106,7 +107,7 @@ static void print_plan(struct hf_cli *cli, const json_t *plan, const char *clust
                      "deleted, unless gc.policy is off.\n",
                      (long long)discards);
     if (!is_job && json_is_true(json_object_get(plan, "observed")) &&
-        hf_cli_shell_word(cluster, word, sizeof word))
+        hf_shell_word(cluster, word, sizeof word))
         hf_cli_print(cli->out,
                      "The observed history stays, and protects the checkpoints that it lists. To "
                      "delete it, run `holdfast observed forget %s%s`.\n",

@@ -10,6 +10,8 @@ struct hf_access;
 
 /* `access` may be NULL. `cluster` is a path, "/clusters/<namespace>/<name>". */
 void hf_cluster_rules_write(struct hf_wire *w, const struct hf_access *access, const char *cluster);
+void hf_named_cluster_rules_write(struct hf_wire *w, const struct hf_access *access, const char *ns,
+                                  const char *name);
 /* The result borrows from the message. */
 struct hf_confinement hf_cluster_rules_read(struct hf_wire *w);
 

@@ -66,8 +66,8 @@ struct hf_run {
 struct hf_question {
     struct hf_wire asked;
     struct hf_wire reply;
+    struct hf_run *run; /* read-only */
     /* private */
-    struct hf_run *run;
     uint64_t generation;
 };
 

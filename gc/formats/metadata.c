@@ -694,6 +694,8 @@ static bool properties_of(struct reader *r, const struct hf_java_stream *stream,
     out->known = true;
     out->savepoint =
         type != NULL && hf_java_is_a(type, "org.apache.flink.runtime.checkpoint.SavepointType");
+    const struct hf_java *action = hf_java_child(type, "postCheckpointAction");
+    out->stops_job = action != NULL && !hf_bytes_equal(action->text, HF_BYTES_OF_STRING("NONE"));
     /* What this version of Flink does not have is false. */
     out->forced = hf_java_number(object, "forced") != 0;
     out->unclaimed = hf_java_number(object, "unclaimed") != 0;

@@ -107,6 +107,8 @@ struct hf_metadata_properties {
     /* False: versions 2 and 3 have none, and a later one may have null. */
     bool known;
     bool savepoint;
+    /* A savepoint of `flink stop`, with or without --drain. */
+    bool stops_job;
     /* Taken at once, whatever pause and number of checkpoints under way are configured. */
     bool forced;
     /* The job was restored from it with the claim mode NO_CLAIM: it stays the user's. */

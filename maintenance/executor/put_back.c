@@ -28,25 +28,21 @@ static enum hf_status on_result(void *arg, const struct hf_gc_batched *item, enu
         err);
 }
 
-/* Remote storage has neither a lock nor an audit log. */
-static enum hf_status open_store(struct hf_files_by_uri *places, const char *directory,
+static enum hf_status open_store(struct hf_files_by_uri *places, const json_t *entry,
                                  struct hf_gc_store *store, struct hf_error *err)
 {
     char uri[HF_GC_FILES_PATH_MAX];
     char path[HF_GC_FILES_PATH_MAX];
     struct hf_gc_files *files;
 
-    enum hf_status status = hf_gc_path(uri, err, "%s/.holdfast", directory);
+    enum hf_status status = hf_gc_path(uri, err, "%s/.holdfast", hf_json_text(entry, "directory"));
     if (status == HF_OK)
         status = hf_files_by_uri_find(places, uri, &files, path, err);
     if (status != HF_OK)
         return status;
-    hf_gc_store_init(store, path);
+    hf_gc_store_init(store, hf_json_text(entry, "place"));
     hf_gc_store_attach(store, files, path);
-    if (!hf_gc_store_is_remote(store))
-        return hf_gc_store_open(store, err);
-    store->folder[0] = '\0';
-    return HF_OK;
+    return hf_gc_store_open(store, err);
 }
 
 static enum hf_status add(struct hf_files_by_uri *places, struct hf_gc_batch *batch,
@@ -79,7 +75,7 @@ static enum hf_status move_next(struct hf_files_by_uri *places, const json_t *en
     struct moving m = {.entries = entries, .store.lock = -1};
     struct hf_gc_batch *batch = NULL;
 
-    enum hf_status status = open_store(places, directory, &m.store, err);
+    enum hf_status status = open_store(places, json_array_get(entries, *at), &m.store, err);
     if (status == HF_OK)
         batch = hf_gc_batch_new(m.store.files, true, false, 0, on_result, &m);
     if (status == HF_OK && batch == NULL)

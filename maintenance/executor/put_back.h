@@ -1,8 +1,9 @@
 /* maintenance/executor/put_back.h: moves single files out of the trash, and leaves the other files of
  * their runs there. An undo or a purge of those runs still works afterwards.
  *
- * An entry is {path, from, size, source, run, directory, written_ms}: the original URI, the URI in the
- * trash, the ID of the run, the directory with its `.holdfast`, and for a `_metadata` its original time. */
+ * An entry is {path, from, size, source, run, directory, place, written_ms}: the original URI, the URI in
+ * the trash, the ID of the run, the directory with its `.holdfast`, the local `.holdfast` with the lock and
+ * the audit log (work_dir.h), and for a `_metadata` its original time. */
 #ifndef HF_MAINTENANCE_EXECUTOR_PUT_BACK_H
 #define HF_MAINTENANCE_EXECUTOR_PUT_BACK_H
 

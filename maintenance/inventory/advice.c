@@ -4,6 +4,7 @@
 #include "base/text.h"
 #include "gc/newest.h"
 #include "maintenance/inventory/copies.h"
+#include "maintenance/inventory/final_savepoint.h"
 #include "maintenance/inventory/missing_files.h"
 #include "maintenance/inventory/programs.h"
 
@@ -16,6 +17,8 @@ struct advising {
     /* The job's, with the additions below. It owns `recorded`, `declared` and `savepoint_directories`. */
     struct hf_job_history history;
     char directory[HF_GC_FILES_PATH_MAX];
+    /* The record of an earlier run with this job ID whose state is among the candidates. */
+    const json_t *earlier_run;
     struct hf_advice *out;
 };
 
@@ -119,7 +122,7 @@ static bool have_other_names(const json_t *one, const json_t *other)
 }
 
 /* Each deployment of an application can have the same job ID. */
-static void take_earlier_run(const struct advising *a, const char *start)
+static void take_earlier_run(struct advising *a, const char *start)
 {
     const struct hf_inventory_job *job = a->job;
     const size_t known = json_array_size(a->history.declared);
@@ -128,6 +131,7 @@ static void take_earlier_run(const struct advising *a, const char *start)
     do
         run = hf_run_record_of(&a->inventory->runs, job->cluster, job->history.job, run);
     while (run != NULL && (have_other_names(run, job->run) || !take_last(a, run, false)));
+    a->earlier_run = run;
     for (size_t i = json_array_size(a->history.declared); i-- > known;) {
         json_t *candidate = json_array_get(a->history.declared, i);
         if (hf_is_same_directory(hf_json_text(candidate, "path"), start))
@@ -301,29 +305,22 @@ static void check_unowned(struct advising *a)
     }
 }
 
-/* Flink deletes the checkpoints of a job that is stopped with a savepoint, and the daemon does not always
- * learn of that savepoint. */
-static void check_final_savepoint(const struct advising *a)
+/* Without a candidate, there is no older state that could be mistaken for the newest. */
+static void check_final_savepoint(const struct advising *a, const char *folder)
 {
-    const json_t *run = a->job->run;
     const struct hf_selection *s = &a->out->selection;
-    const json_t *newest = newest_of(s);
-    const char *status = hf_json_text(run, "status");
-    const char *start = hf_json_text(run, "restored_from");
-    const bool has_own =
-        newest != NULL && !hf_is_same_directory(hf_json_text(newest, "path"), start);
-    const bool has_lost_last =
-        has_own && json_array_size(s->skipped) > 0 && a->out->put_back == NULL;
-    struct hf_error why = {0};
+    const char *evidence = hf_final_savepoint_evidence(
+        &(struct hf_final_savepoint_query){a->inventory, a->job, a->out, folder, a->earlier_run});
 
-    if (a->job->is_unfinished || (has_own && json_is_true(json_object_get(newest, "savepoint"))) ||
-        (!(strcmp(status, "finished") == 0 && newest != NULL) &&
-         !(strcmp(status, "unknown") == 0 && has_lost_last)))
+    if (evidence == NULL)
         return;
-    hf_error_set(&why, HF_UNAVAILABLE,
-                 "the job may have been stopped with a savepoint that was not found; specify the "
-                 "directory of its savepoints with --folder");
-    doubt(a, &why);
+    hf_error_set(&a->out->missed_savepoint, HF_UNAVAILABLE,
+                 "the job may have been stopped with a savepoint that was not found, because %s. "
+                 "Specify the directory of its savepoints with --folder",
+                 evidence);
+    if (s->chosen != NULL ||
+        (newest_of(s) != NULL && a->job->run != NULL && !a->job->is_unfinished))
+        doubt(a, &a->out->missed_savepoint);
 }
 
 /* Applications that replace each other in a cluster have the same job ID and directory. */
@@ -442,8 +439,7 @@ static void select_own(struct advising *a, const char *folder)
     }
     if (!is_settled || (searches_roots && !hf_run_record_has_ended(a->job->run)))
         doubt(a, &a->inventory->index.unsearched_root);
-    if (folder[0] == '\0')
-        check_final_savepoint(a);
+    check_final_savepoint(a, folder);
     check_writer(a);
 }
 

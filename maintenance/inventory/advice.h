@@ -15,6 +15,8 @@ struct hf_advice {
     char directory[HF_GC_FILES_PATH_MAX];
     /* The record of a later run that continues the job, or NULL. Borrowed from the inventory. */
     const json_t *successor;
+    /* Why the run may have been stopped with a savepoint that is no candidate. */
+    struct hf_error missed_savepoint;
     /* Why a JobManager cannot use the job graph or a JAR. */
     struct hf_error lost_program;
     /* HF_NOT_FOUND: the job has no checkpoint. HF_CORRUPT: none is restorable. HF_UNAVAILABLE: one that

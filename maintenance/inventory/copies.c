@@ -7,6 +7,7 @@
 #include "maintenance/inventory/trash.h"
 #include "maintenance/mirror/series.h"
 #include "maintenance/roots/locations.h"
+#include "maintenance/storage/confinement.h"
 
 struct search {
     /* Visits the series. */
@@ -79,11 +80,8 @@ static void search_mirrors(struct search *s, struct hf_inventory *inventory)
     s->out->unread_mirror = index->unsearched_mirror;
     json_object_foreach(index->series, spelled, uri)
     {
-        struct hf_error why = {0};
-        if (may_be_of(spelled, s->history->job) &&
-            hf_inventory_of_mirror(&s->mirror, json_string_value(uri), NULL, &why) != HF_OK)
-            hf_error_set(&s->out->unread_mirror, HF_UNAVAILABLE, "%.200s was not searched: %.280s",
-                         spelled, why.text);
+        if (may_be_of(spelled, s->history->job))
+            hf_inventory_of_series(&s->mirror, json_string_value(uri), &s->out->unread_mirror);
     }
 }
 
@@ -139,10 +137,17 @@ static bool is_trashed(const struct search *s, const char *trashed, const char *
 {
     char metadata[HF_GC_FILES_PATH_MAX];
     struct hf_gc_entry entry;
+    struct hf_error why = {0};
 
-    return hf_files_by_uri_look(s->mirror.places, trashed, &entry, NULL) == HF_OK &&
-           hf_gc_path_in(metadata, NULL, path, "_metadata") == HF_OK &&
-           hf_files_by_uri_look(s->mirror.places, metadata, &entry, NULL) != HF_OK;
+    if (hf_gc_path_in(metadata, NULL, path, "_metadata") != HF_OK ||
+        hf_confinement_check(path, NULL) != HF_OK ||
+        hf_files_by_uri_look(s->mirror.places, metadata, &entry, NULL) == HF_OK)
+        return false;
+    enum hf_status status = hf_files_by_uri_look(s->mirror.places, trashed, &entry, &why);
+    if (status != HF_OK && status != HF_NOT_FOUND)
+        hf_error_set(&s->out->unread_trash, HF_UNAVAILABLE, "%.200s may be in the trash: %.280s",
+                     path, why.text);
+    return status == HF_OK;
 }
 
 static void search_trash(const struct search *s, struct hf_inventory *inventory)
@@ -173,6 +178,7 @@ void hf_copies_find(struct hf_inventory *inventory, const struct hf_inventory_jo
                     struct hf_copies *out)
 {
     struct search s = {.mirror = {.places = inventory->places,
+                                  .gate = inventory->gate,
                                   .job = history->job,
                                   .visit = on_series,
                                   .warn = inventory->warn},

@@ -16,13 +16,20 @@ struct hf_daemon_api {
     /* HF_CORRUPT: the bytes do not have the digest, which may be NULL. */
     enum hf_status (*get_bytes)(void *arg, const char *path, const char *digest, struct hf_buf *out,
                                 struct hf_error *err);
-    /* Writes "/v1/clusters/…" for an entry with "namespace" and "cluster". False: it is invalid. */
-    bool (*cluster_path)(void *arg, const json_t *entry, char *out, size_t size);
+    /* Sends JSON. Only daemon_znodes.h writes, so this is usually NULL. */
+    enum hf_status (*post)(void *arg, const char *path, const char *body, json_t **out,
+                           struct hf_error *err);
     void *arg;
 };
 
 HF_MUST_USE enum hf_status hf_daemon_get(const struct hf_daemon_api *api, json_t **out,
                                          struct hf_error *err, const char *format, ...)
     HF_PRINTF(4, 5);
+/* All pages of GET /v1/`name`, as a new array. namespace_ NULL: of all namespaces. */
+HF_MUST_USE enum hf_status hf_daemon_get_list(const struct hf_daemon_api *api, const char *name,
+                                              const char *namespace_, json_t **out,
+                                              struct hf_error *err);
+/* Writes "/v1/clusters/…" for an entry with "namespace" and "cluster". False: it is invalid. */
+bool hf_daemon_cluster_path(const json_t *entry, char out[HF_DAEMON_PATH_MAX]);
 
 #endif

@@ -2,13 +2,16 @@
 
 #include "backends/common/json_buf.h"
 #include "base/text.h"
+#include "gc/formats/job_name.h"
 #include "loop/clock.h"
 #include "maintenance/inventory/daemon_recovery.h"
+#include "maintenance/inventory/daemon_znodes.h"
 #include "maintenance/inventory/other_runs.h"
 #include "maintenance/inventory/resources.h"
 #include "maintenance/inventory/stock_flink.h"
 #include "maintenance/orphans/archive.h"
 #include "maintenance/roots/checkpoint_object.h"
+#include "maintenance/sources/ha_roots.h"
 #include "maintenance/sources/job_graph.h"
 
 #include <stdio.h>
@@ -62,7 +65,7 @@ bool hf_daemon_job_directory(const struct hf_daemon_api *api, const json_t *job,
     struct hf_error ignored;
 
     out[0] = '\0';
-    if (!api->cluster_path(api->arg, job, path, sizeof path))
+    if (!hf_daemon_cluster_path(job, path))
         return false;
     if (strcmp(hf_json_text(job, "ha"), "observed") == 0)
         return hf_daemon_get(api, &answer, &ignored, "%s/jobs/%s/observed", path, id) == HF_OK &&
@@ -79,8 +82,32 @@ bool hf_daemon_job_directory(const struct hf_daemon_api *api, const json_t *job,
     return false;
 }
 
-static void visit(const struct cluster *c, struct hf_inventory_job *job)
+json_t *hf_daemon_graph_name(const struct hf_daemon_api *api, const char *path)
 {
+    json_auto_t *info = NULL;
+    struct hf_error ignored;
+    char name[256];
+
+    if (hf_daemon_get(api, &info, &ignored, "%s/info", path) != HF_OK)
+        return NULL;
+    /* The response may be an error instead. */
+    hf_auto_buf struct hf_buf bytes = HF_BUF((size_t)hf_json_int(info, "size") + UINT16_MAX);
+    if (api->get_bytes(api->arg, path, hf_json_text(info, "digest"), &bytes, &ignored) != HF_OK ||
+        hf_job_name_read(hf_buf_bytes(&bytes), name, sizeof name) != HF_OK)
+        return NULL;
+    return name[0] != '\0' ? json_string(name) : json_null();
+}
+
+static const json_t *cluster_events(struct cluster *c)
+{
+    if (c->events == NULL)
+        c->events = events_of(c->api, c->path);
+    return c->events;
+}
+
+static void visit(struct cluster *c, struct hf_inventory_job *job)
+{
+    job->is_end_unseen = !job->history.runs && hf_history_lacks_end(cluster_events(c));
     job->cluster = c->name;
     job->flink_version = hf_json_text(c->about, "flink_version");
     if (c->request->is_one_of_many)
@@ -119,13 +146,6 @@ static void read_start(const struct cluster *c, const char *job, struct hf_job_s
     else if (status != HF_NOT_FOUND)
         c->inventory->warn("the restore path in the job graph of %s was not checked: %s", job,
                            err.text);
-}
-
-static const json_t *cluster_events(struct cluster *c)
-{
-    if (c->events == NULL)
-        c->events = events_of(c->api, c->path);
-    return c->events;
 }
 
 static enum hf_run run_of(const struct hf_job_history *history, const json_t *found)
@@ -262,11 +282,89 @@ static enum hf_status visit_stored(struct cluster *c, json_t *stored, struct hf_
     return HF_OK;
 }
 
+/* ------------------------------------------------------------------- the ZooKeeper tree */
+
+/* Initially zero. */
+struct tree_scan {
+    struct hf_daemon_znodes znodes;
+    struct hf_zk_login login;
+    struct hf_orphans orphans;
+    const struct hf_evidence *evidence;
+};
+
+static enum hf_status tree_scan_run(struct tree_scan *scan, const struct hf_inventory *inventory,
+                                    const struct hf_daemon_api *api, const char *id,
+                                    struct hf_error *err)
+{
+    const struct hf_orphans_settings settings = {.zookeeper = &scan->login,
+                                                 .zookeeper_root = scan->znodes.root,
+                                                 .cluster = id,
+                                                 .config = inventory->places->config,
+                                                 .state_dir = "/nonexistent",
+                                                 .skips_rest = true,
+                                                 .reads_all = true};
+    size_t index;
+
+    scan->login = (struct hf_zk_login){.hosts = scan->znodes.name, .remote = &scan->znodes.remote};
+    enum hf_status status = hf_daemon_znodes_open(&scan->znodes, api, err);
+    if (status == HF_OK)
+        status = hf_orphans_open(&scan->orphans, &settings, err);
+    if (status == HF_OK)
+        status = hf_orphans_observe(&scan->orphans, err);
+    if (status != HF_OK)
+        return status;
+    if (!hf_observation_index(&scan->orphans.found, "", id, &index))
+        return hf_error_set(err, HF_NOT_FOUND, "no HA metadata of a cluster '%.200s' was found",
+                            id);
+    scan->evidence = scan->orphans.found.clusters[index];
+    return HF_OK;
+}
+
+static void tree_scan_release(struct tree_scan *scan)
+{
+    hf_orphans_close(&scan->orphans);
+    hf_daemon_znodes_close(&scan->znodes);
+}
+
+enum hf_status hf_inventory_of_daemon_tree(struct hf_inventory *inventory,
+                                           const struct hf_daemon_api *api, const char *id,
+                                           bool is_one_of_many, struct hf_error *err)
+{
+    json_auto_t *entry = json_pack("{s:s, s:s}", "namespace", "default", "cluster", id);
+    char path[HF_DAEMON_PATH_MAX];
+    struct tree_scan scan = {0};
+
+    enum hf_status status = tree_scan_run(&scan, inventory, api, id, err);
+    if (status == HF_OK) {
+        json_auto_t *events = hf_daemon_cluster_path(entry, path) ? events_of(api, path) : NULL;
+        hf_observation_add_roots(&scan.orphans.found, &inventory->roots);
+        hf_inventory_of_evidence(inventory, scan.evidence, is_one_of_many,
+                                 hf_history_lacks_end(events));
+    }
+    tree_scan_release(&scan);
+    return status;
+}
+
+/* The HA metadata of an observed cluster, or NULL. */
+static const struct hf_evidence *read_tree(const struct cluster *c, struct tree_scan *scan)
+{
+    const char *id = hf_json_text(c->about, "cluster");
+    struct hf_error why = {0};
+
+    if (hf_daemon_znodes_find(c->api, id) == NULL)
+        return NULL;
+    enum hf_status status = tree_scan_run(scan, c->inventory, c->api, id, &why);
+    if (status != HF_OK && status != HF_NOT_FOUND) {
+        c->inventory->warn("the HA metadata of cluster %s was not checked: %s", id, why.text);
+        c->inventory->is_incomplete = true;
+    }
+    return scan->evidence;
+}
+
 /* ---------------------------------------------------------------------- observed clusters */
 
 /* Most checkpoints in the history were subsumed long ago. The directory shows which ones remain. */
-static enum hf_status visit_observed(const struct cluster *c, json_t *observed,
-                                     struct hf_error *err)
+static enum hf_status visit_observed(struct cluster *c, json_t *observed, struct hf_error *err)
 {
     const char *id = hf_text_or(hf_json_text(observed, "id"), "-");
     json_t *restore = json_object_get(observed, "restore");
@@ -334,6 +432,7 @@ enum hf_status hf_inventory_of_daemon(struct hf_inventory *inventory,
         .inventory = inventory, .request = request, .api = &request->api, .path = request->path};
     json_auto_t *about = NULL;
     json_auto_t *stored = NULL;
+    struct tree_scan scan = {0};
     json_t *job;
     size_t i;
 
@@ -350,13 +449,14 @@ enum hf_status hf_inventory_of_daemon(struct hf_inventory *inventory,
     const char *namespace_ = hf_json_text(about, "namespace");
     c.about = about;
     snprintf(c.name, sizeof c.name, "%s/%s", namespace_, hf_json_text(about, "cluster"));
-    if (stored == NULL && request->read_tree != NULL && strcmp(namespace_, "default") == 0)
-        c.tree = request->read_tree(request->arg, hf_json_text(about, "cluster"));
+    if (stored == NULL && strcmp(namespace_, "default") == 0)
+        c.tree = read_tree(&c, &scan);
     json_array_foreach(json_object_get(stored != NULL ? stored : about, "jobs"), i, job)
     {
         if (status == HF_OK && hf_inventory_wants(inventory, hf_json_text(job, "id")))
             status = stored != NULL ? visit_stored(&c, job, err) : visit_observed(&c, job, err);
     }
     json_decref(c.events);
+    tree_scan_release(&scan);
     return status;
 }

@@ -6,8 +6,6 @@
 #include "maintenance/inventory/daemon_api.h"
 #include "maintenance/inventory/inventory.h"
 
-struct hf_evidence;
-
 struct hf_daemon_cluster_request {
     struct hf_daemon_api api;
     /* "/v1/clusters/…" */
@@ -18,9 +16,6 @@ struct hf_daemon_cluster_request {
     bool skips_observed;
     /* Sets the name of an entry of GET …/jobs, if the daemon has not read it. May be NULL. */
     void (*fill_name)(void *arg, const char *path, json_t *job);
-    /* Returns the HA metadata of an observed cluster of the namespace "default" in the daemon's
-     * ZooKeeper tree, or NULL. May be NULL. */
-    const struct hf_evidence *(*read_tree)(void *arg, const char *cluster_id);
     void *arg;
 };
 
@@ -28,6 +23,14 @@ struct hf_daemon_cluster_request {
 HF_MUST_USE enum hf_status hf_inventory_of_daemon(struct hf_inventory *inventory,
                                                   const struct hf_daemon_cluster_request *request,
                                                   struct hf_error *err);
+/* The same for a cluster in the daemon's ZooKeeper tree, from its znodes alone. */
+HF_MUST_USE enum hf_status hf_inventory_of_daemon_tree(struct hf_inventory *inventory,
+                                                       const struct hf_daemon_api *api,
+                                                       const char *id, bool is_one_of_many,
+                                                       struct hf_error *err);
+/* The job name in the graph at `path` ("…/graphs/<job>") as a new reference, which is JSON null if the
+ * graph has no name. NULL: the graph cannot be read. */
+json_t *hf_daemon_graph_name(const struct hf_daemon_api *api, const char *path);
 /* The checkpoint directory of a job for which the daemon stores no checkpoint; "" if it is unknown.
  * job: an entry of GET /v1/jobs. Returns false if the directory is only the cluster's default. */
 bool hf_daemon_job_directory(const struct hf_daemon_api *api, const json_t *job,

@@ -38,6 +38,8 @@ struct hf_inventory_job {
     json_t *observed;
     /* HA metadata has the job, so the cluster's next JobManager would recover it. */
     bool is_unfinished;
+    /* The cluster's last JobManager ended while the daemon was down. */
+    bool is_end_unseen;
     /* The cluster has a leader, and runs other jobs or has outlived this one. */
     bool is_in_session;
     /* The cluster's owner on Kubernetes, such as "Deployment NAMESPACE/NAME". */
@@ -48,8 +50,22 @@ struct hf_inventory_job {
     const json_t *yarn;
 };
 
+struct hf_mirror_series;
+
+/* Limits a search in the daemon to what its client may see, and sets the confinement. */
+struct hf_inventory_gate {
+    /* Precedes the reading of a job's files. `cluster` is "" for a job that only `directory` shows.
+     * False: the job is hidden. */
+    bool (*enter)(struct hf_inventory_gate *gate, const char *cluster, const char *directory);
+    /* As hf_mirror_series_read. A hidden series has no restore points. */
+    enum hf_status (*read_series)(struct hf_inventory_gate *gate, struct hf_mirror_series *series,
+                                  const char *uri, struct hf_error *err);
+};
+
 struct hf_inventory {
     struct hf_files_by_uri *places;
+    /* NULL: the storage alone decides what the user may read. */
+    struct hf_inventory_gate *gate;
     /* The only job that is wanted, or NULL; and the same for several, as the keys of an object. */
     const char *job;
     const json_t *jobs;
@@ -83,6 +99,12 @@ static inline bool hf_inventory_wants(const struct hf_inventory *inventory, cons
            (inventory->jobs == NULL || json_object_get(inventory->jobs, job) != NULL);
 }
 
+static inline bool hf_inventory_enters(const struct hf_inventory *inventory, const char *cluster,
+                                       const char *directory)
+{
+    return inventory->gate == NULL || inventory->gate->enter(inventory->gate, cluster, directory);
+}
+
 static inline void hf_inventory_release(struct hf_inventory *inventory)
 {
     hf_roots_release(&inventory->roots);
@@ -97,5 +119,8 @@ HF_MUST_USE enum hf_status hf_inventory_of_directory(struct hf_inventory *invent
 /* One job's directory in a mirror. `point` is the name of the only candidate, or NULL. */
 HF_MUST_USE enum hf_status hf_inventory_of_mirror(struct hf_inventory *inventory, const char *uri,
                                                   const char *point, struct hf_error *err);
+/* The same for a series of inventory->index. A failure sets `unread`. */
+void hf_inventory_of_series(struct hf_inventory *inventory, const char *uri,
+                            struct hf_error *unread);
 
 #endif

@@ -188,7 +188,8 @@ static bool is_known(const struct hf_job_search *s, const struct hf_inventory_jo
 
 static void add(struct hf_job_search *s, struct hf_inventory_job *job, enum hf_match match)
 {
-    if (is_known(s, job, hf_text_or(job->history.directory, "")))
+    if (is_known(s, job, hf_text_or(job->history.directory, "")) ||
+        !hf_inventory_enters(s->inventory, hf_text_or(job->cluster, ""), job->found_in))
         return;
     struct hf_found_run **runs = hf_grow((void *)s->runs, s->count, sizeof *runs);
     struct hf_found_run *run = runs != NULL ? hf_calloc(1, sizeof *run) : NULL;
@@ -223,11 +224,23 @@ static void add_original(struct hf_job_search *s, const struct hf_inventory_job 
         add(s, &job, match);
 }
 
+static bool is_of_other_namespace(const struct hf_job_search *s,
+                                  const struct hf_inventory_job *mirrored)
+{
+    const char *cluster = hf_text_or(mirrored->shown_cluster, "");
+    const size_t size = strcspn(cluster, "/");
+
+    return s->namespace_ != NULL && cluster[size] == '/' &&
+           (strlen(s->namespace_) != size || strncmp(cluster, s->namespace_, size) != 0);
+}
+
 void hf_job_search_add(struct hf_job_search *s, struct hf_inventory_job *job)
 {
     job->yarn = hf_yarn_names_of(&s->yarn, s->inventory, job);
     const enum hf_match match = match_of(s, job);
 
+    if (job->restore_points != NULL && is_of_other_namespace(s, job))
+        return;
     if (match == HF_MATCH_NONE) {
         hf_yarn_names_pass(&s->yarn, s->inventory, job);
         return;
@@ -412,14 +425,11 @@ static void visit_series(struct hf_job_search *s, const char *top)
     json_object_foreach(series, spelled, uri)
     {
         const char *rest = hf_location_name(spelled) + strlen("mirror-");
-        struct hf_error why = {0};
         if ((top != NULL && !hf_is_within_directory(spelled, top)) ||
             (is_id && strlen(rest) > HF_GC_JOB_SIZE &&
              strncasecmp(rest, s->name, HF_GC_JOB_SIZE) != 0))
             continue;
-        if (hf_inventory_of_mirror(s->inventory, json_string_value(uri), NULL, &why) != HF_OK)
-            hf_error_set(&s->unread, HF_UNAVAILABLE, "%.200s was not searched: %.280s", spelled,
-                         why.text);
+        hf_inventory_of_series(s->inventory, json_string_value(uri), &s->unread);
     }
 }
 
@@ -512,6 +522,15 @@ static json_t *run_json(const struct hf_found_run *run)
                         "savepoint", json_is_true(json_object_get(newest, "savepoint"))));
 }
 
+static const char *outcome_name(enum hf_status status)
+{
+    return status == HF_OK          ? "found"
+           : status == HF_NOT_FOUND ? "no state"
+           : status == HF_CONFLICT  ? "ambiguous"
+           : status == HF_CORRUPT   ? "not restorable"
+                                    : "not checked";
+}
+
 enum hf_status hf_job_search_answer(struct hf_job_search *s, json_t **out, struct hf_error *err)
 {
     json_auto_t *runs = json_array();
@@ -530,12 +549,13 @@ enum hf_status hf_job_search_answer(struct hf_job_search *s, json_t **out, struc
     for (size_t i = 0; i < s->count; i++)
         json_array_append_new(runs, run_json(s->runs[i]));
     if (status != HF_OK) {
-        *out = json_pack("{s:O}", "runs", runs);
+        *out = json_pack("{s:s, s:s, s:n, s:O}", "outcome", outcome_name(status), "reason",
+                         err->text, "path", "runs", runs);
         return status;
     }
     struct hf_found_run *last = s->runs[0];
     struct hf_selection *selection = &last->advice.selection;
-    hf_succession_combine(s->runs, s->count);
+    hf_succession_combine(s->inventory->places, s->runs, s->count);
     if (s->unread.status != HF_OK && selection->incomplete.status == HF_OK)
         selection->incomplete = s->unread;
     if (s->unread.status != HF_OK && selection->verdict == HF_NOT_RESTORABLE) {
@@ -550,6 +570,11 @@ enum hf_status hf_job_search_answer(struct hf_job_search *s, json_t **out, struc
     hf_advice_set_status(&last->advice);
     *out = hf_answer_of(&last->job, &last->advice);
     json_object_set(*out, "runs", runs);
+    const bool is_all_trashed =
+        last->advice.status == HF_NOT_FOUND && last->advice.put_back != NULL;
+    json_object_set_new(
+        *out, "outcome",
+        json_string(outcome_name(is_all_trashed ? HF_CORRUPT : last->advice.status)));
     json_object_set_new(*out, "path",
                         last->advice.status == HF_OK
                             ? json_string(hf_json_text(selection->chosen, "path"))

@@ -20,6 +20,8 @@ struct hf_job_search {
     const char *name;
     /* "CLUSTER" or "NAMESPACE/CLUSTER", or NULL. */
     const char *cluster;
+    /* A job in a mirror must be of this namespace. NULL: of any. hf_daemon_search sets it. */
+    const char *namespace_;
     /* For hf_advise. */
     const char *folder;
     /* Why a source that may have runs of the job was not read. */
@@ -51,9 +53,9 @@ void hf_job_search_storage(struct hf_job_search *search);
 HF_MUST_USE enum hf_status hf_job_search_directory(struct hf_job_search *search,
                                                    const char *directory, struct hf_error *err);
 
-/* *out is a new entry of answer.h, with "runs" and, if runs[0]->advice.status is HF_OK, "path". That
+/* *out is a new entry of answer.h, with "runs", "outcome" and, if runs[0]->advice.status is HF_OK, "path". That
  * advice is then the job's. HF_NOT_FOUND: no job matches. HF_CONFLICT: unrelated jobs do; *out then has
- * only "runs". */
+ * only "runs", "outcome" and "reason". */
 HF_MUST_USE enum hf_status hf_job_search_answer(struct hf_job_search *search, json_t **out,
                                                 struct hf_error *err);
 void hf_job_search_release(struct hf_job_search *search);

@@ -109,7 +109,9 @@ enum hf_status hf_inventory_of_mirror(struct hf_inventory *inventory, const char
     struct hf_mirror_series series;
 
     inventory->has_mirror = true;
-    enum hf_status status = hf_mirror_series_read(&series, inventory->places, uri, err);
+    enum hf_status status = inventory->gate != NULL
+                                ? inventory->gate->read_series(inventory->gate, &series, uri, err)
+                                : hf_mirror_series_read(&series, inventory->places, uri, err);
     const json_t *names =
         status == HF_OK ? list_points(inventory, &series, point, points, candidates) : NULL;
     char named[HF_GC_JOB_SIZE + 1];
@@ -132,4 +134,18 @@ enum hf_status hf_inventory_of_mirror(struct hf_inventory *inventory, const char
         inventory->visit(inventory, &job);
     hf_mirror_series_release(&series);
     return status;
+}
+
+/* Behind a gate, a series that cannot be read may be another team's. */
+void hf_inventory_of_series(struct hf_inventory *inventory, const char *uri,
+                            struct hf_error *unread)
+{
+    struct hf_error why = {0};
+
+    enum hf_status status = hf_inventory_of_mirror(inventory, uri, NULL, &why);
+    if (status != HF_OK && inventory->gate != NULL)
+        hf_error_set(unread, HF_UNAVAILABLE,
+                     "a part of the mirror was not searched; `holdfast recover` shows the cause");
+    else if (status != HF_OK)
+        hf_error_set(unread, HF_UNAVAILABLE, "%.200s was not searched: %.280s", uri, why.text);
 }

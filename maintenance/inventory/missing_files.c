@@ -12,6 +12,7 @@
 #include "maintenance/storage/checkpoint_files.h"
 #include "maintenance/storage/concurrent.h"
 #include "maintenance/storage/mounts.h"
+#include "maintenance/sweep/target.h"
 #include "maintenance/verify/verifier.h"
 
 #include <string.h>
@@ -283,8 +284,23 @@ static enum hf_status copy_into(const char *directory, const json_t *entries,
     return status;
 }
 
+/* The lock and the audit log are those of the run that filled the trash, and of its undo. */
+static enum hf_status set_place(json_t *entry, const char *state_dir, struct hf_error *err)
+{
+    char uri[HF_GC_FILES_PATH_MAX];
+    char place[HF_GC_FILES_PATH_MAX];
+
+    enum hf_status status = hf_gc_path(uri, err, "%s/.holdfast", hf_json_text(entry, "directory"));
+    if (status == HF_OK)
+        status = hf_gc_target_place(uri, state_dir, place, err);
+    if (status == HF_OK && json_object_set_new(entry, "place", json_string_nocheck(place)) != 0)
+        return hf_error_set(err, HF_NO_MEMORY, "out of memory");
+    return status;
+}
+
 enum hf_status hf_missing_files_put_back(const json_t *plan, struct hf_files_by_uri *places,
-                                         struct hf_files_by_uri *mirrors, struct hf_error *err)
+                                         struct hf_files_by_uri *mirrors, const char *state_dir,
+                                         struct hf_error *err)
 {
     json_auto_t *by_directory = json_object();
     json_auto_t *trashed = json_array();
@@ -296,6 +312,9 @@ enum hf_status hf_missing_files_put_back(const json_t *plan, struct hf_files_by_
     json_array_foreach(json_object_get(plan, "files"), i, each)
     {
         const bool is_trashed = json_object_get(each, "run") != NULL;
+        enum hf_status status = is_trashed ? set_place(each, state_dir, err) : HF_OK;
+        if (status != HF_OK)
+            return status;
         hf_location_parent(hf_json_text(each, "path"), parent);
         if (!is_trashed && json_object_get(by_directory, parent) == NULL)
             json_object_set_new(by_directory, parent, json_array());

@@ -16,10 +16,11 @@ HF_MUST_USE enum hf_status hf_missing_files_plan(struct hf_storage_index *index,
                                                  struct hf_error *err);
 
 /* Copies the files of mirrors, which `mirrors` opens, and moves those of the trash. No file is replaced,
- * and `_metadata` comes last. After a failure, make a new plan. */
+ * and `_metadata` comes last. `state_dir` has the lock and the audit log of a trash on remote storage.
+ * After a failure, make a new plan. */
 HF_MUST_USE enum hf_status hf_missing_files_put_back(const json_t *plan,
                                                      struct hf_files_by_uri *places,
                                                      struct hf_files_by_uri *mirrors,
-                                                     struct hf_error *err);
+                                                     const char *state_dir, struct hf_error *err);
 
 #endif

@@ -55,6 +55,21 @@ static bool is_complete_since(const json_t *response, json_int_t since_ms, uint6
            since_ms + RECENT_MS > (json_int_t)now_ms;
 }
 
+bool hf_history_lacks_end(const json_t *response)
+{
+    const json_t *events = json_object_get(response, "events");
+
+    for (size_t i = json_array_size(events); i-- > 0;) {
+        const json_t *event = json_array_get(events, i);
+        const char *reason = hf_json_text(event, "reason");
+        if (strncmp(hf_json_text(event, "type"), "leader-", 7) == 0)
+            return json_is_null(json_object_get(event, "last_seen_ms")) &&
+                   strcmp(reason, "manual") != 0 && strcmp(reason, "closed") != 0 &&
+                   strcmp(reason, "released") != 0;
+    }
+    return false;
+}
+
 bool hf_history_is_complete(const json_t *response, const json_t *cluster)
 {
     const json_t *first = json_array_get(json_object_get(response, "events"), 0);

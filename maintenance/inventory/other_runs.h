@@ -15,4 +15,7 @@ bool hf_history_is_complete(const json_t *response, const json_t *cluster);
 enum hf_run hf_run_of(const json_t *response, const json_t *cluster,
                       const struct hf_job_history *history, const json_t *found, uint64_t now_ms);
 
+/* Whether the cluster has no leader, and the daemon has not heard from the last one since its own start. */
+bool hf_history_lacks_end(const json_t *response);
+
 #endif

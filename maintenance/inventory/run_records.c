@@ -1,7 +1,6 @@
 #include "maintenance/inventory/run_records.h"
 
 #include "backends/common/json_buf.h"
-#include "base/text.h"
 #include "gc/newest.h"
 
 #include <stdio.h>
@@ -27,39 +26,17 @@ void hf_run_records_add(struct hf_run_records *records, json_t *record)
     add_to(&records->by_previous, hf_json_text(record, "previous_job_id"), record);
 }
 
-static bool add_parameter(char path[HF_DAEMON_PATH_MAX], const char *start, const char *value)
-{
-    return hf_text_or(value, NULL) == NULL ||
-           (hf_percent_encode(path, HF_DAEMON_PATH_MAX, start, "&=") &&
-            hf_percent_encode(path, HF_DAEMON_PATH_MAX, value, HF_UNRESERVED));
-}
-
 enum hf_status hf_run_records_load(struct hf_run_records *records, const struct hf_daemon_api *api,
                                    const char *namespace_, struct hf_error *err)
 {
-    char after[HF_DAEMON_PATH_MAX] = "";
+    json_auto_t *all = NULL;
+    json_t *record;
+    size_t i;
 
     hf_run_records_release(records);
-    for (;;) {
-        char path[HF_DAEMON_PATH_MAX] = "/v1/runs?limit=5000";
-        json_auto_t *page = NULL;
-        json_t *record;
-        size_t i;
-        if (!add_parameter(path, "&namespace=", namespace_) ||
-            !add_parameter(path, "&after=", after))
-            return hf_error_set(err, HF_INVALID, "the name of the namespace is too long");
-        enum hf_status status = api->get(api->arg, path, &page, err);
-        if (status != HF_OK)
-            return status == HF_NOT_FOUND && after[0] == '\0' ? HF_OK : status;
-        json_array_foreach(json_object_get(page, "runs"), i, record)
-            hf_run_records_add(records, record);
-        const char *next = hf_json_text(page, "next");
-        if (next[0] == '\0')
-            return HF_OK;
-        if (strcmp(next, after) == 0)
-            return hf_error_set(err, HF_UNAVAILABLE, "GET /v1/runs repeats a page");
-        snprintf(after, sizeof after, "%s", next);
-    }
+    enum hf_status status = hf_daemon_get_list(api, "runs", namespace_, &all, err);
+    json_array_foreach(all, i, record) hf_run_records_add(records, record);
+    return status == HF_NOT_FOUND ? HF_OK : status;
 }
 
 void hf_run_records_release(struct hf_run_records *records)

@@ -16,6 +16,7 @@ struct source {
     json_t *resources;
     bool is_one_of_many;
     struct hf_other_ha *other;
+    bool is_end_unseen;
 };
 
 static void visit(const struct source *s, struct hf_inventory_job *job, json_t *resource)
@@ -149,7 +150,8 @@ static void visit_ha_job(const struct source *s, const struct hf_evidence *e, co
                                                .not_checked = json_string_value(unchecked),
                                                .runs = is_led(e)},
                                    .cluster = cluster,
-                                   .is_unfinished = true};
+                                   .is_unfinished = true,
+                                   .is_end_unseen = s->is_end_unseen};
 
     for (size_t i = 0; i < e->count_pointer; i++) {
         const struct hf_ev_pointer *p = &e->rows_pointer[i];
@@ -376,7 +378,13 @@ enum hf_status hf_inventory_of_stock_flink(struct hf_inventory *inventory,
                                            struct hf_other_ha *other, struct hf_error *err)
 {
     json_auto_t *resources = json_array();
-    const struct source s = {inventory, resources, is_one_of_many, other};
+    const struct source s = {inventory, resources, is_one_of_many, other, false};
 
     return visit_all(&s, orphans, named, err);
+}
+
+void hf_inventory_of_evidence(struct hf_inventory *inventory, const struct hf_evidence *e,
+                              bool is_one_of_many, bool is_end_unseen)
+{
+    visit_cluster(&(struct source){inventory, NULL, is_one_of_many, NULL, is_end_unseen}, e);
 }

@@ -30,6 +30,10 @@ HF_MUST_USE enum hf_status hf_inventory_of_stock_flink(struct hf_inventory *inve
                                                        struct hf_other_ha *other,
                                                        struct hf_error *err);
 
+/* The jobs in the HA metadata of one cluster, without the operator's resources. */
+void hf_inventory_of_evidence(struct hf_inventory *inventory, const struct hf_evidence *e,
+                              bool is_one_of_many, bool is_end_unseen);
+
 /* Adds the job's checkpoints in HA metadata that are newer than the first entry of `recorded`.
  * False: the HA metadata does not have the job. */
 bool hf_inventory_newer_pointers(const struct hf_evidence *e, const char *job, json_t *recorded,

@@ -4,6 +4,7 @@
 #include "base/uri.h"
 #include "maintenance/mirror/layout.h"
 #include "maintenance/roots/locations.h"
+#include "maintenance/storage/confinement.h"
 #include "maintenance/storage/denial.h"
 #include "maintenance/usage/survey.h"
 
@@ -152,8 +153,12 @@ void hf_storage_index_search_mirrors(struct hf_storage_index *index, struct hf_f
         if (json_is_true(is_searched))
             continue;
         json_object_set_new(index->mirrors, mirror, json_true());
+        /* The daemon's mirror is a setting. A failure can name another team's directory. */
+        const struct hf_confinement *confinement = hf_confinement_set(NULL);
         if (list_series(places, mirror, cluster, series, &why) != HF_OK)
-            fail(&index->unsearched_mirror, mirror, why.text);
+            fail(&index->unsearched_mirror, mirror,
+                 confinement != NULL ? "`holdfast recover` shows the cause" : why.text);
+        hf_confinement_set(confinement);
         for (size_t i = 0; i < json_array_size(series); i++)
             add_series(index, json_string_value(json_array_get(series, i)));
     }

@@ -6,7 +6,9 @@
 #include "gc/newest.h"
 #include "maintenance/inventory/programs.h"
 #include "maintenance/inventory/yarn_names.h"
+#include "maintenance/inventory/run_times.h"
 #include "maintenance/roots/locations.h"
+#include "maintenance/verify/lineage.h"
 
 #include <stdlib.h>
 
@@ -183,39 +185,46 @@ static bool have_other_names(const struct hf_found_run *a, const struct hf_found
     return name_of(a)[0] != '\0' && name_of(b)[0] != '\0' && strcmp(name_of(a), name_of(b)) != 0;
 }
 
-static enum hf_status on_file(void *arg, const struct hf_gc_entry *entry)
+static struct hf_listed_checkpoint listed(const struct hf_found_run *run)
 {
-    uint64_t *oldest_ms = arg;
+    const json_t *newest = hf_found_run_newest(run);
 
-    if (entry->kind == HF_GC_FILE && entry->modified_ms != 0 && entry->modified_ms < *oldest_ms)
-        *oldest_ms = entry->modified_ms;
-    return HF_OK;
+    return (struct hf_listed_checkpoint){hf_json_text(newest, "path"),
+                                         (uint64_t)hf_json_int(newest, "id"),
+                                         (uint64_t)hf_candidate_time(newest)};
 }
 
-/* Without a record, a run began before the oldest file in its directory was written. */
-static bool overlaps(struct hf_files_by_uri *places, const struct hf_found_run *later,
-                     const struct hf_found_run *earlier)
+/* Why `later` may not have followed `earlier`, or NULL. Both have the same place, and `earlier` has a
+ * checkpoint. Without a cluster, only the files show that two runs of a program are one job, which
+ * matters most for the run before the one with the newest state. */
+static const char *order_objection(struct hf_files_by_uri *places, const struct hf_found_run *later,
+                                   const struct hf_found_run *earlier, bool is_newest_pair)
 {
-    char path[HF_GC_FILES_PATH_MAX];
-    uint64_t oldest_ms = INT64_MAX - HF_NEWEST_TOLERANCE_MS;
-    struct hf_gc_files *files;
-    struct hf_error ignored;
+    static const char overlap[] = "they ran at the same time";
+    const struct hf_checkpoint_pair pair = {id_of(later), listed(later), listed(earlier), 2};
+    const bool needs_evidence = is_newest_pair && (hf_found_run_cluster(later)[0] == '\0' ||
+                                                   hf_found_run_cluster(earlier)[0] == '\0');
 
     if (started_ms(later) != 0)
-        return newest_ms(earlier) > started_ms(later) + HF_NEWEST_SAME_TIME_MS;
-    if (hf_found_run_newest(later) == NULL || hf_found_run_newest(earlier) == NULL)
-        return false;
+        return newest_ms(earlier) > started_ms(later) + HF_NEWEST_SAME_TIME_MS ? overlap : NULL;
+    if (hf_found_run_newest(later) == NULL)
+        return NULL;
     /* A restored job continues the checkpoint IDs, and a copy writes files in any order. */
-    if (newest_ms(later) - newest_ms(earlier) <= HF_NEWEST_TOLERANCE_MS &&
-        hf_json_int(hf_found_run_newest(later), "id") <=
-            hf_json_int(hf_found_run_newest(earlier), "id"))
-        return true;
-    if (later->job.restore_points != NULL || hf_job_id_is_fixed(id_of(later)) ||
-        later->advice.directory[0] == '\0' ||
-        hf_files_by_uri_find(places, later->advice.directory, &files, path, &ignored) != HF_OK ||
-        files->ops->list(files, path, true, on_file, &oldest_ms, &ignored) != HF_OK)
-        return false;
-    return (json_int_t)oldest_ms + HF_NEWEST_SAME_TIME_MS < newest_ms(earlier);
+    if (pair.higher.id <= pair.lower.id &&
+        newest_ms(later) - newest_ms(earlier) <= HF_NEWEST_TOLERANCE_MS)
+        return overlap;
+    const struct hf_run_times times =
+        hf_run_times_of(places, later->job.restore_points == NULL ? later->advice.directory : "");
+    if (times.oldest_ms != 0 && (needs_evidence || !hf_job_id_is_fixed(id_of(later))) &&
+        (json_int_t)times.oldest_ms + HF_NEWEST_SAME_TIME_MS < newest_ms(earlier))
+        return overlap;
+    if (!needs_evidence)
+        return NULL;
+    if (pair.higher.id <= pair.lower.id)
+        return "the last one does not continue the checkpoint IDs of the one before it";
+    return times.shows_start || hf_lineage_kinship(places, &pair) == HF_RELATED
+               ? NULL
+               : "the storage does not show that one began after the other had ended";
 }
 
 /* ---------------------------------------------------------------------------- the order */
@@ -236,8 +245,10 @@ static const char *objection(struct hf_files_by_uri *places, struct hf_found_run
     const struct hf_found_run *run = runs[index];
     const struct hf_found_run *next = runs[0];
     bool has_same_place = false;
+    size_t later_states = 0;
 
     for (size_t i = 0; i < index; i++) {
+        later_states += hf_found_run_newest(runs[i]) != NULL;
         has_same_place = has_same_place || have_same_place(runs[i], run);
         next = hf_found_run_newest(runs[i]) != NULL ? runs[i] : next;
     }
@@ -267,13 +278,12 @@ static const char *objection(struct hf_files_by_uri *places, struct hf_found_run
                                                     : "they are in different directories";
     if (!has_state(run) || hf_found_run_newest(run) == NULL)
         return NULL;
-    if ((run->job.is_unfinished && next->job.is_unfinished &&
-         hf_is_same_cluster(hf_found_run_cluster(run), hf_found_run_cluster(next))) ||
-        overlaps(places, next, run))
+    if (run->job.is_unfinished && next->job.is_unfinished &&
+        hf_is_same_cluster(hf_found_run_cluster(run), hf_found_run_cluster(next)))
         return "they ran at the same time";
-    return !is_linked(runs, index) && hf_programs_differ(places, sample_of(next), sample_of(run))
-               ? "they have different operators"
-               : NULL;
+    if (!is_linked(runs, index) && hf_programs_differ(places, sample_of(next), sample_of(run)))
+        return "they have different operators";
+    return order_objection(places, next, run, later_states == 1);
 }
 
 enum hf_status hf_succession_order(struct hf_files_by_uri *places, struct hf_found_run **runs,
@@ -327,6 +337,7 @@ static size_t provider_of(struct hf_found_run *const *runs, size_t count)
 static bool has_handed_over(struct hf_found_run *const *runs, size_t index)
 {
     const struct hf_found_run *run = runs[index];
+    const char *status = hf_json_text(run->job.run, "status");
     char name[32];
 
     snprintf(name, sizeof name, "/savepoint-%.6s-", id_of(run));
@@ -334,16 +345,20 @@ static bool has_handed_over(struct hf_found_run *const *runs, size_t index)
         const json_t *start = restorable_of(runs[i]);
         if (hf_savepoint_prefix_is_unique(id_of(run)) &&
             strstr(hf_json_text(start, "path"), name) != NULL &&
-            strcmp(hf_json_text(run->job.run, "status"), "finished") == 0 &&
+            !json_is_false(json_object_get(start, "stops_job")) &&
+            (strcmp(status, "finished") == 0 || strcmp(status, "unknown") == 0) &&
             started_ms(runs[i]) >= hf_json_int(run->job.run, "ended_at") &&
-            hf_json_int(start, "id") > hf_json_int(hf_found_run_newest(run), "id"))
+            hf_json_int(start, "id") > hf_json_int(hf_found_run_newest(run), "id") &&
+            hf_json_int(start, "id") >
+                hf_json_int(json_object_get(run->job.run, "last_checkpoint"), "id"))
             return true;
     }
     return false;
 }
 
 /* Whether the part of a run that was not checked is older than this time. */
-static bool has_ended_before(struct hf_found_run *const *runs, size_t index, json_int_t ms)
+static bool has_ended_before(struct hf_files_by_uri *places, struct hf_found_run *const *runs,
+                             size_t index, json_int_t ms)
 {
     const struct hf_found_run *run = runs[index];
     const json_int_t ended_ms = hf_json_int(run->job.run, "ended_at");
@@ -355,7 +370,13 @@ static bool has_ended_before(struct hf_found_run *const *runs, size_t index, jso
     }
     if (ended_ms != 0)
         return ended_ms < ms;
-    return !run->advice.selection.is_undecided && newest_ms(run) != 0 && newest_ms(run) < ms;
+    /* The runs of a job follow each other, so one that began earlier has also ended earlier. */
+    const json_int_t active_ms =
+        newest_ms(run) != 0 || run->advice.status == HF_UNAVAILABLE ? newest_ms(run)
+        : started_ms(run) != 0
+            ? started_ms(run)
+            : (json_int_t)hf_run_times_of(places, run->advice.directory).oldest_ms;
+    return !run->advice.selection.is_undecided && active_ms != 0 && active_ms < ms;
 }
 
 static bool has_path(const json_t *candidates, const json_t *candidate)
@@ -374,6 +395,7 @@ static void mark(json_t *candidate, const struct hf_found_run *run)
 }
 
 struct combining {
+    struct hf_files_by_uri *places;
     struct hf_found_run **runs;
     size_t provider;
     /* Of the provider's restorable candidate; 0 if there is none. */
@@ -418,8 +440,10 @@ static void take_doubt(struct combining *c, size_t index)
 
     if (index == c->provider || c->doubt.status != HF_OK)
         return;
+    if (why->status == HF_OK && c->chosen_ms != 0)
+        why = &run->advice.missed_savepoint;
     if (why->status != HF_OK &&
-        (index < c->provider || !has_ended_before(c->runs, index, c->chosen_ms)))
+        (index < c->provider || !has_ended_before(c->places, c->runs, index, c->chosen_ms)))
         hf_error_set(&c->doubt, HF_UNAVAILABLE, "job %s: %s", id_of(run), why->text);
     else if (index < c->provider && has_started_empty(run) && hf_found_run_newest(run) != NULL &&
              run->advice.put_back == NULL)
@@ -462,7 +486,8 @@ static void warn_about_others(const struct combining *c, size_t count)
     for (size_t i = 0; c->chosen_ms != 0 && i < count; i++) {
         const struct hf_found_run *run = c->runs[i];
         if (!has_warned_of_empty && run->job.run == NULL && run->job.cluster == NULL &&
-            run->advice.status == HF_NOT_FOUND && hf_found_run_newest(run) == NULL) {
+            run->advice.status == HF_NOT_FOUND && hf_found_run_newest(run) == NULL &&
+            run->advice.missed_savepoint.status == HF_OK) {
             has_warned_of_empty = true;
             json_array_append_new(c->warnings,
                                   json_sprintf("job %s has no checkpoint. If it was stopped with a "
@@ -489,11 +514,12 @@ static void warn_about_others(const struct combining *c, size_t count)
                                       unused));
 }
 
-void hf_succession_combine(struct hf_found_run **runs, size_t count)
+void hf_succession_combine(struct hf_files_by_uri *places, struct hf_found_run **runs, size_t count)
 {
     struct hf_advice *advice = &runs[0]->advice;
     json_auto_t *warnings = json_array();
-    struct combining c = {.runs = runs,
+    struct combining c = {.places = places,
+                          .runs = runs,
                           .provider = provider_of(runs, count),
                           .skipped = json_array(),
                           .warnings = warnings};

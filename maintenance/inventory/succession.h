@@ -2,7 +2,8 @@
  * its newest state.
  *
  * Two runs are one job if one was restored from the other. Without such a record, they must have the same
- * name, place and operators, and one must have ended before the other began. All calls block. */
+ * name, place and operators, and one must have ended before the other began. If only the storage knows
+ * them, the last one must also continue the checkpoint IDs. All calls block. */
 #ifndef HF_MAINTENANCE_INVENTORY_SUCCESSION_H
 #define HF_MAINTENANCE_INVENTORY_SUCCESSION_H
 
@@ -26,7 +27,8 @@ HF_MUST_USE enum hf_status hf_succession_order(struct hf_files_by_uri *places,
                                                struct hf_error *err);
 /* Makes the advice of the first of the sorted runs that of the whole job. A candidate of another run
  * gets the member "job". */
-void hf_succession_combine(struct hf_found_run **runs, size_t count);
+void hf_succession_combine(struct hf_files_by_uri *places, struct hf_found_run **runs,
+                           size_t count);
 
 /* Whether a run that was restored from `parent` may be a clone instead of its continuation: the parent was
  * not stopped, and either ran beside it, or had newer state and is in another cluster. Both are records. */

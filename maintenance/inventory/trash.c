@@ -9,6 +9,7 @@
 #include "maintenance/executor/plan_file.h"
 #include "maintenance/roots/locations.h"
 #include "maintenance/storage/concurrent.h"
+#include "maintenance/storage/confinement.h"
 #include "maintenance/storage/denial.h"
 
 #include <string.h>
@@ -128,11 +129,17 @@ enum hf_status hf_trash_read(struct hf_storage_index *index, struct hf_files_by_
     if (!hf_location_spell(HF_BYTES_OF_STRING(directory), uri))
         return HF_OK;
     uri[hf_path_size(uri, 1)] = '\0';
+    const bool is_above_allowed = hf_confinement_check(uri, NULL) == HF_OK;
     do {
         if (json_object_get(index->trash_runs, uri) == NULL) {
             json_auto_t *runs = json_array();
             struct hf_error why = {0};
+            /* A run above a team's directories can have its files. Only the plans are read. */
+            const struct hf_confinement *confinement = hf_confinement_get();
+            if (is_above_allowed && hf_confinement_check(uri, NULL) != HF_OK)
+                hf_confinement_set(NULL);
             why.status = read_runs(index, places, uri, runs, &why);
+            hf_confinement_set(confinement);
             const bool is_empty =
                 why.status == HF_OK ||
                 (level > 1 && (hf_storage_is_denial(&why) || why.status == HF_INVALID));

@@ -146,7 +146,7 @@ static bool has_had_job(const struct hf_daemon_api *api, const json_t *cluster, 
     json_auto_t *known = NULL;
     struct hf_error ignored;
 
-    return api->cluster_path(api->arg, cluster, path, sizeof path) &&
+    return hf_daemon_cluster_path(cluster, path) &&
            hf_daemon_get(api, &known, &ignored, "%s/jobs/%s", path, job) != HF_NOT_FOUND;
 }
 
@@ -191,7 +191,7 @@ bool hf_daemon_has_seen_end(const struct hf_daemon_api *api, const json_t *clust
     {
         json_auto_t *answer = NULL;
         if (is_job_directory(storages, hf_json_text(cluster, "checkpoint_dir"), job, job_uri) &&
-            api->cluster_path(api->arg, cluster, path, sizeof path) &&
+            hf_daemon_cluster_path(cluster, path) &&
             hf_daemon_get(api, &answer, &ignored, "%s/jobs/%s", path, job) == HF_OK &&
             strcmp(hf_json_text(answer, "state"), "ended") == 0)
             return true;

@@ -59,8 +59,11 @@ static enum hf_status on_changelog(void *arg)
 
 static enum hf_status on_properties(void *arg, const struct hf_metadata_properties *properties)
 {
+    struct hf_verification *out = ((struct reading *)arg)->out;
+
     if (properties->known)
-        ((struct reading *)arg)->out->type = properties->savepoint ? "savepoint" : "checkpoint";
+        out->type = properties->savepoint ? "savepoint" : "checkpoint";
+    out->stops_job = properties->stops_job;
     return HF_OK;
 }
 

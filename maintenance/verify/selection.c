@@ -777,6 +777,8 @@ static enum hf_restorability verify(const struct search *s, json_t *candidate, s
     *why = v.reason;
     if (strcmp(hf_text_or(v.type, "-"), "-") != 0)
         json_object_set_new(candidate, "savepoint", json_boolean(strcmp(v.type, "savepoint") == 0));
+    if (strcmp(hf_text_or(v.type, "-"), "savepoint") == 0)
+        json_object_set_new(candidate, "stops_job", json_boolean(v.stops_job));
     if (v.has_changelog)
         json_object_set_new(candidate, "requires_claim", json_true());
     if (id_of(candidate) == 0)

@@ -15,7 +15,8 @@
  *   rival         the path of a checkpoint with a lower ID that may be newer
  *   trash         the GC run that has its `_metadata`; it is then skipped as not restorable
  *
- * The result adds "requires_claim" to a checkpoint that Flink refuses in NO_CLAIM mode. */
+ * The result adds "requires_claim" to a checkpoint that Flink refuses in NO_CLAIM mode, and "stops_job"
+ * to a savepoint whose `_metadata` records whether `flink stop` took it. */
 #ifndef HF_MAINTENANCE_VERIFY_SELECTION_H
 #define HF_MAINTENANCE_VERIFY_SELECTION_H
 

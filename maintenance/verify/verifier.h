@@ -69,6 +69,8 @@ struct hf_verification {
     bool has_checkpoint_id;
     /* "checkpoint", "savepoint", or "-" if it is not recorded. */
     const char *type;
+    /* `_metadata` records a savepoint of `flink stop`. */
+    bool stops_job;
     /* The checkpoint's directory; "" if there is none. */
     char directory[HF_GC_FILES_PATH_MAX];
     /* From the completedCheckpoint file, or else the time of `_metadata`. 0: not known. */

@@ -83,6 +83,8 @@ enum hf_body_mode { HF_BODY_NONE, HF_BODY_COLLECT, HF_BODY_STREAM };
 /* Allocated when the first byte of a request is parsed, freed when its answer has been sent. */
 struct hf_http_exchange {
     struct hf_http_conn *conn;
+    /* Set in place of `conn`. */
+    struct hf_http_local *local;
     /* hf_http_set_arg */
     void *arg;
     const char *method;
@@ -209,6 +211,7 @@ struct hf_http_server {
     struct hf_http_options options;
     struct hf_http_handler handler;
     LIST_HEAD(, hf_http_conn) conns;
+    LIST_HEAD(, hf_http_local) locals;
     struct hf_http_peer *clients[HF_HTTP_PEER_PLACES];
     /* The addresses whose handshakes wait, in the order of their turns. */
     struct hf_shake_line shaking[HF_SHAKE_CLASSES];

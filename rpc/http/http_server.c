@@ -166,6 +166,47 @@ static bool conn_close(struct hf_http_conn *conn, enum hf_http_end end)
     return false;
 }
 
+/* ------------------------------------------------------------------ local requests */
+
+struct hf_http_exchange *hf_http_local_request(struct hf_http_server *server, const char *target,
+                                               struct hf_http_local *local)
+{
+    struct hf_http_exchange *req = hf_calloc(1, sizeof *req);
+    const size_t path_size = strcspn(target, "?");
+
+    if (req == NULL)
+        return NULL;
+    *req = (struct hf_http_exchange){.local = local,
+                                     .method = "GET",
+                                     .head = HF_BUF(HF_HTTP_HEAD_MAX),
+                                     .query = target[path_size] != '\0' ? path_size + 1 : 0};
+    if (!hf_buf_append(&req->head, target, strlen(target) + 1)) {
+        hf_buf_release(&req->head);
+        hf_free(req);
+        return NULL;
+    }
+    req->head.data[path_size] = 0;
+    local->server = server;
+    local->req = req;
+    LIST_INSERT_HEAD(&server->locals, local, link);
+    return req;
+}
+
+static void local_end(struct hf_http_local *local)
+{
+    LIST_REMOVE(local, link);
+    hf_buf_release(&local->req->head);
+    hf_free(local->req);
+    local->done(local);
+}
+
+static void local_abort(struct hf_http_local *local)
+{
+    local->code = 0;
+    local->server->handler.on_closed(local->req, HF_HTTP_SERVER_CLOSED);
+    local_end(local);
+}
+
 /* ----------------------------------------------------------------------- responses */
 
 /* Bytes are written at once, as far as the kernel accepts them. The rest is copied and queued in
@@ -384,6 +425,12 @@ void hf_http_answer(struct hf_http_exchange *req, int code, const char *content_
     hf_auto_buf struct hf_buf out = HF_BUF(SIZE_MAX / 4);
 
     hf_assert(!req->begun);
+    if (req->local != NULL) {
+        req->local->code = code;
+        hf_buf_append(&req->local->body, body.data, body.size);
+        local_end(req->local);
+        return;
+    }
     if (code == 401) /* slows down clients that guess credentials */
         hf_http_peer_charge_costly(conn);
     if (conn->closing)
@@ -404,6 +451,10 @@ bool hf_http_answer_begin(struct hf_http_exchange *req, int code, const char *co
     hf_auto_buf struct hf_buf out = HF_BUF(SIZE_MAX / 4);
 
     hf_assert(!req->begun);
+    if (req->local != NULL) {
+        req->local->code = code;
+        return true;
+    }
     req->on_drained = on_drained;
     if (conn->closing)
         return false;
@@ -418,6 +469,10 @@ bool hf_http_answer_write(struct hf_http_exchange *req, struct hf_bytes piece)
     struct hf_http_conn *conn = req->conn;
     hf_auto_buf struct hf_buf out = HF_BUF(SIZE_MAX / 4);
 
+    if (req->local != NULL) {
+        hf_buf_append(&req->local->body, piece.data, piece.size);
+        return true;
+    }
     if (conn->closing)
         return false;
     if (req->head_only || piece.size == 0)
@@ -436,13 +491,17 @@ bool hf_http_answer_write(struct hf_http_exchange *req, struct hf_bytes piece)
 
 size_t hf_http_queued(const struct hf_http_exchange *req)
 {
-    return req->conn->queued;
+    return req->local != NULL ? 0 : req->conn->queued;
 }
 
 void hf_http_answer_end(struct hf_http_exchange *req)
 {
     struct hf_http_conn *conn = req->conn;
 
+    if (req->local != NULL) {
+        local_end(req->local);
+        return;
+    }
     if (conn->closing)
         return;
     if (req->chunked && !req->head_only && !conn_write(conn, HF_BYTES_OF_STRING("0\r\n\r\n")))
@@ -452,7 +511,10 @@ void hf_http_answer_end(struct hf_http_exchange *req)
 
 void hf_http_abort(struct hf_http_exchange *req)
 {
-    conn_close(req->conn, HF_HTTP_SERVER_CLOSED);
+    if (req->local != NULL)
+        local_abort(req->local);
+    else
+        conn_close(req->conn, HF_HTTP_SERVER_CLOSED);
 }
 
 /* Answers with an error of the server's own, and ends the connection after it. Made on the
@@ -506,8 +568,9 @@ static void conn_refuse(struct hf_http_conn *conn, int code, const char *why)
 
 bool hf_http_has_body(const struct hf_http_exchange *req)
 {
+    if (req->local != NULL)
+        return false;
     const llhttp_t *parser = &req->conn->parser;
-
     return (parser->flags & F_CHUNKED) != 0 ||
            ((parser->flags & F_CONTENT_LENGTH) != 0 && parser->content_length > 0);
 }
@@ -1611,7 +1674,7 @@ const uv_tcp_t *hf_http_connection(const struct hf_http_exchange *req)
 
 const char *hf_http_address(const struct hf_http_exchange *req)
 {
-    return req->conn->address;
+    return req->local != NULL ? "" : req->conn->address;
 }
 
 uint64_t hf_http_peer_id(const struct hf_http_exchange *req)
@@ -1675,6 +1738,8 @@ void hf_http_server_close(struct hf_http_server *server, void (*closed)(void *ar
 {
     server->closing = true;
     server->closed = (struct hf_closed){closed, arg};
+    while (!LIST_EMPTY(&server->locals))
+        local_abort(LIST_FIRST(&server->locals));
     if (server->listening)
         uv_close((uv_handle_t *)&server->listener, handle_closed_cb);
     uv_close((uv_handle_t *)&server->sweep, handle_closed_cb);

@@ -14,6 +14,7 @@
 #include "loop/admission.h"
 #include "loop/tls.h"
 
+#include <sys/queue.h>
 #include <uv.h>
 
 struct hf_http_server;
@@ -163,6 +164,22 @@ void hf_http_answer_end(struct hf_http_exchange *req);
 /* Breaks the connection off, so that the client sees that the answer is not complete. on_closed
  * is called. */
 void hf_http_abort(struct hf_http_exchange *req);
+
+/* A GET without a connection, whose response is collected in memory. Set the first two members. */
+struct hf_http_local {
+    struct hf_buf body;
+    /* Called once, when the response is complete or the server closes. */
+    void (*done)(struct hf_http_local *local);
+    int code; /* 0: the response was broken off */
+    /* private */
+    struct hf_http_server *server;
+    struct hf_http_exchange *req;
+    LIST_ENTRY(hf_http_local) link;
+};
+/* The caller responds to the request in place of on_request. It has no headers, body or peer, and cannot
+ * be paused or claimed. NULL: no memory, and `done` is not called. */
+struct hf_http_exchange *hf_http_local_request(struct hf_http_server *server, const char *target,
+                                               struct hf_http_local *local);
 
 /* Decodes the %XX of a path segment or query value. False: malformed, too long for `out`, or it
  * holds a NUL, '/' or control character, which no name in Holdfast may have. */

@@ -81,6 +81,7 @@ void hf_handler_roots(struct hf_call *call);
 void hf_handler_verify(struct hf_call *call);
 void hf_handler_verify_jobs(struct hf_call *call);
 void hf_handler_mirror_jobs(struct hf_call *call);
+void hf_handler_recover(struct hf_call *call);
 void hf_handler_web(struct hf_call *call);
 void hf_handler_healthz(struct hf_call *call);
 void hf_handler_readyz(struct hf_call *call);

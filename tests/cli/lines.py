@@ -163,7 +163,7 @@ BASELINES = {
     "recover": ["idle {damaged_job} -n archive", only("all-namespaces namespace", "payments_job", code=4),
                 only("kubernetes kubeconfig context from in file", "default/legacy --kubernetes"), only("zookeeper zookeeper-root", f"zoo {ZOOKEEPER}"),
                 only("holdfast", "stopped --kubernetes", code=4), only("config flink-conf to-config", "{s3}/mirrored"), only("older-than", "{dir}/mirror"),
-                only("folder storage", "{forgotten_job}", code=4), only("output quiet", "stopped")],
+                only("folder storage", "{forgotten_job}", code=4), only("output quiet", "stopped"), only("state-dir", "stopped -o json")],
     "usage": [*(Baseline(line, during=firing) for line in ("{dir}/checkpoints", "{s3}/checkpoints", "{dir}/checkpoints --holdfast")),
               "{dir}/checkpoints --kubernetes", f"{{dir}}/checkpoints {ZOOKEEPER}",
               Baseline("{dir}/checkpoints --holdfast", 8, during=unreadable_payments, only="unrelated"),

@@ -82,6 +82,13 @@ def _checkpoint_properties(claimed: bool) -> bytes:
             + bytes([0, 0, claimed, claimed, 0, 0, not claimed]))
 
 
+def savepoint_properties(stops_job: bool) -> bytes:
+    """The end of a savepoint's _metadata of version 4."""
+    kind = _RUNTIME + "checkpoint.SavepointType"
+    return b"".join((_STREAM, _checkpoint_properties(False), _object(kind, ("postCheckpointAction", "LAction;")),
+                     _enum(kind + "$PostCheckpointAction", "SUSPEND" if stops_job else "NONE")))
+
+
 def checkpoint_properties(claimed: bool) -> bytes:
     return b"".join((
         _checkpoint_properties(claimed), _object(_RUNTIME + "checkpoint.CheckpointType", ("name", _STRING), ("sharingFilesStrategy", "LStrategy;")),

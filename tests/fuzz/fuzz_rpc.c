@@ -2,6 +2,7 @@
  * transactions are durable one turn later. The framing is fuzz_http's. Each input starts with an
  * empty state in which session 00…01 leads cluster default/c with fence 2. */
 #include "backends/common/blob_memory.h"
+#include "rpc/recover.h"
 #include "rpc/rpc.h"
 #include "tests/fuzz/fuzz.h"
 #include "rpc/routes/table.h"
@@ -178,6 +179,13 @@ static json_t *world_verify(struct hf_service *service, const struct hf_verify_q
     return json_pack("{s:s}", "namespace", query->ns);
 }
 
+static void world_recover(struct hf_service *service, struct hf_recover_query *query)
+{
+    (void)service;
+    query->done(query, json_pack("{s:s}", "name", query->request.name),
+                &(struct hf_error){.status = HF_NO_MEMORY});
+}
+
 static const struct hf_service_ops ops = {
     .leads = world_leads,
     .leader = world_leader,
@@ -200,6 +208,7 @@ static const struct hf_service_ops ops = {
     .gc_ask = world_gc_ask,
     .verify_jobs = world_verify,
     .verify = world_verify,
+    .recover = world_recover,
 };
 
 static void confirm(struct hf_keyspace ks)

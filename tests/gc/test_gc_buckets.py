@@ -1,5 +1,6 @@
 """`holdfast gc` on buckets: of a real S3 server, whose objects are files that can be given their age here, and of the OSS
 server of the tests; and on a real HDFS that is not mounted (class OnHdfs, a suite of its own)."""
+import fcntl
 import getpass
 import json
 import os
@@ -298,12 +299,17 @@ class Tests:
 
     def test_recover_puts_a_checkpoint_back_from_the_trash(self):
         newest = self.checkpoint(8, shared=[self.file("shared")], private=[self.file("chk-8")])
-        before, options = self.tree(), ("--config", self.settings, "--yes")
+        before, options = self.tree(), (*self.options(), "--yes")
         self.cli("checkpoints", "delete", self.uri(newest), "--ended", *options)
         if not self.trash():
             self.skipTest("this storage has no trash")
+        audit, = Path(self.scratch.name).rglob("audit")
+        with open(audit.with_name("lock"), "rb") as lock:
+            fcntl.flock(lock, fcntl.LOCK_EX)
+            self.assertIn(messages.DIRECTORY_IS_LOCKED, self.output("recover", self.uri(self.dir), *options, code=5))
         self.assertEqual(self.cli("recover", self.uri(self.dir), *options, "-q").splitlines(), [self.uri(newest)])
         self.assertEqual(self.tree(), before)
+        self.assertIn("undo", [json.loads(line)["action"] for line in audit.read_text("utf-8").splitlines()])
 
     def test_a_command_that_requires_a_prefix_says_so(self):
         self.checkpoint(7)
@@ -371,6 +377,17 @@ class OnS3(Tests, InBucket):
 
     def lose(self, path):
         path.unlink()
+
+    def test_recover_does_not_guess_that_two_runs_have_followed_each_other(self):
+        earlier, later = self.checkpoint(7, age=2 * DAYS), self.checkpoint(9, self.dir / ("e" * 32), age=DAYS)
+        recover = "recover", self.uri(self.dir), *self.options(), "-q"
+        self.assertEqual(self.cli(*recover).splitlines(), [self.uri(later)])
+        path = earlier / "_metadata"
+        times = path.stat()
+        path.write_bytes(path.read_bytes().replace(str(uuid.UUID(int=1)).encode(), str(uuid.UUID(int=2)).encode()))  # another state backend
+        os.utime(path, ns=(times.st_atime_ns, times.st_mtime_ns))
+        self.put(path)
+        self.assertIn("the storage does not show that one began after", self.output(*recover, code=5))
 
     def test_a_file_that_is_too_large_for_an_upload_is_refused_before_the_copy(self):
         large = Path(self.scratch.name) / JOB / "shared" / str(uuid.uuid4())

@@ -298,7 +298,7 @@ class Folders(Base):
         for _ in range(20):
             self.file("shared")
         self.stop_run(self.start_run(), signal.SIGSTOP, 1)
-        self.assertIn("holds the lock", self.gc("run", "--yes", code=5))
+        self.assertIn(messages.DIRECTORY_IS_LOCKED, self.gc("run", "--yes", code=5))
 
     def test_one_damaged_metadata_keeps_everything_and_is_named(self):
         self.checkpoint(7)

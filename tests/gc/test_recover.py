@@ -8,15 +8,17 @@ import subprocess
 import time
 import uuid
 
+from tests.deletion.flink_format import savepoint_properties
 from tests.gc import test_restore_advice
 from tests.gc.test_gc_cli import metadata
 from tests.gc.test_restore_advice import CONFLICT, HASHED, INVALID, JOB, NOT_CHECKED, NOT_FOUND, NOT_RESTORABLE
+from tests.lib.failure import wait_until
 from tests.orphans.base import BOUND_S, CLI
 from tests.rpc import test_runs
 from tests.rpc.harness import Daemon
 
 FIRST, SECOND, THIRD = "7" * 32, "c" * 32, "9" * 32
-NEEDS_NEW_ID, PUT_BACK = "new job ID", "can be put back from"
+NEEDS_NEW_ID, PUT_BACK, MAY_BE_STOPPED = "new job ID", "can be put back from", "may have been stopped with a savepoint"
 NEW_JOB_ID = re.compile(r"-D\$internal\.pipeline\.job-id=([0-9a-f]{32})")
 
 
@@ -44,6 +46,23 @@ class Base(test_restore_advice.Base):
             path.write_bytes(data)
             os.utime(path, (time.time() - 60 * minutes_ago,) * 2)
         return checkpoint
+
+    def typed_savepoint(self, job, number, minutes_ago, stops_job, parent="savepoints"):
+        """Since Flink 1.16, `_metadata` records whether the savepoint is that of `flink stop`."""
+        path = self.write(self.root / parent / f"savepoint-{job[:6]}-{number:012}", number, minutes_ago) / "_metadata"
+        content, written = bytearray(path.read_bytes()), path.stat().st_mtime
+        content[7] = 4  # the version
+        path.write_bytes(content + savepoint_properties(stops_job))
+        os.utime(path, (written, written))
+        return path.parent
+
+    @staticmethod
+    def start_run(directory, minutes_ago):
+        """The subdirectories that Flink creates when a job starts."""
+        for name in "shared", "taskowned":
+            (directory / name).mkdir(parents=True, exist_ok=True)
+        for path in directory / "shared", directory / "taskowned", directory:
+            os.utime(path, (time.time() - 60 * minutes_ago,) * 2)
 
     @staticmethod
     def shared(checkpoint):
@@ -75,7 +94,7 @@ class Base(test_restore_advice.Base):
 class Directory(Base):
     def test_n5_the_newest_checkpoint_of_any_job_id(self):
         older, _, newest = (self.take(self.orders / job, number, days * 1440) for job, number, days in ((FIRST, 90, 9), (SECOND, 4000, 20), (THIRD, 120, 1)))
-        (self.orders / ("3" * 32) / "shared").mkdir(parents=True)
+        self.start_run(self.orders / ("3" * 32), 5)
         self.assertIn(f"job {'3' * 32} has no checkpoint", self.assert_path([self.orders], newest))
         answer = self.answer(self.orders)
         self.assertEqual(([run["id"] for run in answer["runs"]], answer["skipped"]), ([THIRD, FIRST, SECOND, "3" * 32], []))
@@ -115,14 +134,48 @@ class Directory(Base):
         def concurrent():
             self.take(self.orders / SECOND, 1, 600)
             return self.take(self.orders / SECOND, 900, 5)
+
+        def concurrent_with_full_checkpoints(job):
+            self.start_run(self.orders / job, 600)
+            return self.take(self.orders / job, 900, 5)
         for make, reason in ((lambda: self.take(self.orders / SECOND, 9, 5, operator=1), "different operators"), (concurrent, "at the same time"),
                              (lambda: self.take(self.orders / SECOND, 7, 29.9), "at the same time"),
+                             (lambda: concurrent_with_full_checkpoints(SECOND), "at the same time"),
+                             (lambda: concurrent_with_full_checkpoints(HASHED), "at the same time"),
+                             (lambda: self.take(self.orders / SECOND, 3, 5), "does not continue the checkpoint IDs"),
                              (lambda: self.take(self.orders / "staging" / SECOND, 9, 5), "different directories")):
             with self.subTest(reason):
                 shutil.rmtree(self.orders, ignore_errors=True)
                 paths = self.take(self.orders / FIRST, 8, 30), make()
                 choices = self.follow(self.assert_no_path([self.orders], CONFLICT, reason), "-q")
                 self.assertCountEqual(choices, [f"{path}\n" for path in paths])
+
+    def test_a_later_run_that_has_deleted_its_checkpoints_may_have_been_stopped(self):
+        older = self.take(self.orders / FIRST, 8, 300)
+        for job, started in (THIRD, 600), (SECOND, 200):
+            self.assertEqual(self.assert_path([self.orders], older), "")
+            self.start_run(self.orders / job, started)
+            deleted = self.take(self.orders / job, 20, started - 50)
+            self.shared(deleted).unlink()
+            shutil.rmtree(deleted)
+        self.cli("checkpoints", "mirror", self.orders / FIRST, self.mirror)
+        for more in [], ["--folder", self.mirror]:
+            self.assert_no_path([self.orders, *more], NOT_CHECKED, f"job {SECOND}: the job {MAY_BE_STOPPED}")
+        (self.root / "savepoints").mkdir()
+        self.assert_path([self.orders, "--folder", self.root / "savepoints"], older)
+        self.assert_path([self.orders, "--folder", self.root / "savepoints"], self.typed_savepoint(SECOND, 21, 100, True))
+
+    def test_only_the_savepoint_of_a_stop_explains_deleted_checkpoints(self):
+        own = self.take(self.orders / JOB, 5, 30)
+        self.cli("checkpoints", "mirror", self.orders, self.mirror)
+        periodic = self.typed_savepoint(JOB, 6, 20, False, self.orders)
+        self.assertEqual(self.assert_path([self.orders], periodic), "")
+        shutil.rmtree(own)
+        self.assert_no_path([self.orders], NOT_CHECKED, MAY_BE_STOPPED)
+        self.expect([self.orders], periodic, warning=MAY_BE_STOPPED, code=NOT_CHECKED)
+        shutil.rmtree(periodic)
+        self.assert_no_path([self.orders, "--folder", self.mirror], NOT_CHECKED, MAY_BE_STOPPED)
+        self.assertEqual(self.assert_path([self.orders], self.typed_savepoint(JOB, 7, 10, True, self.orders)), "")
 
     def test_newer_state_that_was_not_checked_gives_no_path(self):
         self.take(self.orders / FIRST, 8, 30)
@@ -161,10 +214,11 @@ class Trash(Base):
             older, newest = self.take(self.orders / FIRST, 8, 60 * 1440), self.take(self.orders / SECOND, 9, 40 * 1440)
             written = (newest / "_metadata").stat().st_mtime
             run = self.expire(top, 30)
-            self.assert_no_path([self.orders], INVALID, "--yes")
-            self.assertIn("2 files", self.cli("recover", self.orders, "--dry-run").stderr)
+            self.assert_no_path([self.orders], CONFLICT, f"holdfast recover {newest.parent}")  # the trash does not show when a run began
+            self.assert_no_path([newest.parent], INVALID, "--yes")
+            self.assertIn("2 files", self.cli("recover", newest.parent, "--dry-run").stderr)
             self.assertFalse(newest.exists())
-            self.assert_path([self.orders, "--yes"], newest)
+            self.assert_path([self.orders, SECOND, "--yes"], newest)
             self.assertEqual(((newest / "_metadata").stat().st_mtime, older.exists()), (written, False))
             self.cli("undo", run, "--folder", top)
             self.cli("checkpoints", "verify", older)
@@ -249,12 +303,15 @@ class OnKubernetes(Base, test_restore_advice.KubernetesObjects):
         self.assertEqual(self.answer("orders")["command"], f"flink run -d -s file:{own} JAR [ARGUMENTS]")
 
 
-class OnHoldfast(Base):
+class WithDaemon(Base):
     """The requests of the plugin, to a daemon with the default settings."""
+
+    def new_daemon(self):
+        return Daemon()
 
     def setUp(self):
         super().setUp()
-        self.daemon = self.enterContext(Daemon())
+        self.daemon = self.enterContext(self.new_daemon())
         self.source = ["--endpoint", f"http://127.0.0.1:{self.daemon.port}"]
         self.shop = self.cluster("shop")
 
@@ -280,14 +337,19 @@ class OnHoldfast(Base):
             flink.end(job, status)
         return checkpoint
 
+    def restart(self):
+        self.daemon.stop()
+        self.daemon.start()
+        self.source = ["--endpoint", f"http://127.0.0.1:{self.daemon.port}"]
+
+
+class OnHoldfast(WithDaemon):
     def test_n3_a_failed_job_with_its_own_directory(self):
         own = self.run_job(FIRST, 6, "FAILED")
         self.run_job(SECOND, 7, None, name="billing")
         for restart in False, True:
             if restart:
-                self.daemon.stop()
-                self.daemon.start()
-                self.source = ["--endpoint", f"http://127.0.0.1:{self.daemon.port}"]
+                self.restart()
             for words in ["orders"], [FIRST], [FIRST[:6]], ["shop", "orders"], ["default/shop", FIRST]:
                 self.assertEqual(self.assert_path(words, own), "")
         answer = self.answer("orders")
@@ -355,6 +417,58 @@ class OnHoldfast(Base):
             shutil.rmtree(self.run_job(job, 6, "SUCCEEDED", restore=start, name=name))
             self.assert_no_path([name], NOT_CHECKED, "--folder")
             self.assert_path([name, "--folder", self.root / "savepoints"], self.savepoint(job, 7, 0))
+
+    def test_a_finished_job_needs_the_savepoint_of_its_stop(self):
+        self.shop.submit(JOB, "orders", savepoint_dir=f"file:{self.root}/savepoints")
+        shutil.rmtree(self.complete(self.shop, JOB, 6))
+        self.shop.end(JOB, "SUCCEEDED")
+        for make in lambda: self.savepoint(JOB, 7, 5), lambda: self.typed_savepoint(JOB, 8, 0, False):
+            make()
+            self.assert_no_path(["orders"], NOT_CHECKED, "because it has finished")
+        for folder in self.root / "savepoints", self.dir:
+            self.assert_no_path(["orders", "--folder", folder], NOT_CHECKED, MAY_BE_STOPPED)
+        self.assert_path(["orders", "--folder", self.root / "elsewhere"], self.typed_savepoint(JOB, 9, 0, True, "elsewhere"))
+
+    def test_a_run_that_was_stopped_before_its_first_checkpoint_hides_the_one_before_it(self):
+        self.run_job(FIRST, 6, "CANCELED")
+        self.run_job(SECOND, None, "SUCCEEDED")
+        self.assert_no_path(["orders"], NOT_CHECKED, MAY_BE_STOPPED)
+
+    def test_an_earlier_run_with_the_same_id_was_stopped(self):
+        start = self.typed_savepoint(HASHED, 5, 60, True)
+        shutil.rmtree(self.run_job(HASHED, 500, "SUCCEEDED", restore=start))
+        self.run_job(HASHED, None, "FAILED", restore=start)
+        self.assert_no_path(["orders"], NOT_CHECKED, "an earlier run with its job ID has finished")
+        stop = self.typed_savepoint(HASHED, 501, 1, True, "elsewhere")
+        self.run_job(HASHED, None, "FAILED", restore=stop)
+        self.assert_path(["orders"], stop)
+
+    def test_a_jobmanager_is_killed_between_a_stop_and_its_result(self):
+        shutil.rmtree(self.run_job(JOB, 6, None, restore=self.savepoint(FIRST, 5, 60)))
+        self.shop.do("DELETE", f"/jobs/{JOB}/checkpoints")
+        self.shop.leave()
+        self.assert_no_path(["orders"], NOT_CHECKED, "all its checkpoints were deleted")
+        self.assert_path(["orders", "--folder", self.root / "elsewhere"], self.typed_savepoint(JOB, 7, 0, True, "elsewhere"))
+
+    def test_a_jobmanager_ends_while_the_daemon_is_down(self):
+        seen = self.run_job(FIRST, 6, None, name="billing")
+        self.shop.leave()
+        unseen = self.run_job(SECOND, 7, None, flink=(first := self.cluster("silent")))
+        first.reserve(SECOND)  # the ID of a possible savepoint
+        first.leave()
+
+        def last_event():
+            return self.daemon.call("GET", f"{first.base}/events")[1]["events"][-1]
+        for ttl_ms in 2000, 8000, 32000:  # the session must outlast the daemon
+            self.cluster("silent", ttl_ms=ttl_ms)
+            self.restart()
+            wait_until(lambda: last_event()["type"] == "leader-lost", 2 * BOUND_S, "the end of the session")
+            if last_event()["last_seen_ms"] is None:
+                break
+        self.assertEqual(self.assert_path(["billing"], seen), "")
+        self.assert_no_path(["orders"], NOT_CHECKED, "while the daemon was down")
+        (self.root / "savepoints").mkdir()
+        self.assert_path(["orders", "--folder", self.root / "savepoints"], unseen)
 
     def test_n7_a_run_that_started_without_state(self):
         first = self.run_job(FIRST, 6, "FAILED")

@@ -7,6 +7,7 @@
 #include "loop/clock.h"
 #include "store/observed.h"
 #include "rpc/admission.h"
+#include "rpc/recover.h"
 #include "rpc/routes/table.h"
 #include "znode/edit.h"
 
@@ -354,6 +355,13 @@ static json_t *world_verify(struct hf_service *service, const struct hf_verify_q
     return json_pack("{s:s}", "namespace", query->ns);
 }
 
+static void world_recover(struct hf_service *service, struct hf_recover_query *query)
+{
+    (void)service;
+    query->done(query, json_pack("{s:s}", "name", query->request.name),
+                &(struct hf_error){.status = HF_NO_MEMORY});
+}
+
 static const struct hf_service_ops ops = {
     .leads = world_leads,
     .leader = world_leader,
@@ -385,6 +393,7 @@ static const struct hf_service_ops ops = {
     .gc_ask = world_gc_ask,
     .verify_jobs = world_verify,
     .verify = world_verify,
+    .recover = world_recover,
     .mirror_jobs = world_gc_jobs,
 };
 

@@ -109,6 +109,7 @@ class OpenApi(unittest.TestCase):
             ("GET", "/v1/gc", None), ("GET", "/v1/gc/jobs", None), ("GET", "/v1/roots", None), ("GET", "/v1/usage", None),
             ("POST", "/v1/verify", {"max_age_ms": 0}), ("GET", "/v1/verify/jobs", None), ("GET", "/v1/mirror/jobs", None),
             ("PUT", base + "/results/{id}", {"result": {}}), ("GET", base + "/results", None), ("GET", base + "/results/{id}", None),
+            ("GET", f"/v1/recover?name={JOB}", None),
             ("GET", "/v1/runs", None), ("POST", base + "/results/{id}/clean", {"keep": True}), ("DELETE", base + "/graphs/{id}", None), ("DELETE", base, None),
             ("DELETE", base + "/sessions/{sid}", None), ("GET", base + "/events", None)]
         checker = Checker(self)
@@ -118,7 +119,7 @@ class OpenApi(unittest.TestCase):
             headers.update(OCTETS if isinstance(body, bytes) else {})
             code, answer, _ = self.daemon.call(method, concrete, body, headers)
             self.assertEqual(code, 200, f"{method} {path}: {answer}")
-            schema = self.paths[path][method.lower()]["responses"]["200"]["content"]["application/json"]["schema"]
+            schema = self.paths[path.partition("?")[0]][method.lower()]["responses"]["200"]["content"]["application/json"]["schema"]
             checker.check(schema, answer, f"{method} {path}")
 
     def test_the_metrics_are_prometheus_text(self):

@@ -1,3 +1,4 @@
+#include "base/shell_word.h"
 #include "cli/common/print.h"
 #include "cli/common/table.h"
 #include "tests/lib/hf_test.h"
@@ -85,8 +86,8 @@ HF_TEST(print, a_shell_reads_a_word_as_it_was)
     char out[64];
 
     for (size_t i = 0; i < HF_COUNT_OF(cases); i++) {
-        cr_assert(hf_cli_shell_word(cases[i].text, out, sizeof out));
+        cr_assert(hf_shell_word(cases[i].text, out, sizeof out));
         cr_expect_str_eq(out, cases[i].word);
-        cr_expect(!hf_cli_shell_word(cases[i].text, out, strlen(cases[i].word)));
+        cr_expect(!hf_shell_word(cases[i].text, out, strlen(cases[i].word)));
     }
 }

@@ -620,6 +620,7 @@ static const struct row admin_rows[] = {
     {"GET /v1/verify/jobs", "GET /v1/verify/jobs?limit=1 ", {0}},
     {"POST /v1/verify", "POST /v1/verify {\"namespace\":\"default\"}", {0}},
     {"GET /v1/mirror/jobs", "GET /v1/mirror/jobs?limit=1 ", {0}},
+    {"GET /v1/recover", "GET /v1/recover?name=orders ", {0}},
     {"GET /v1/gc/jobs", "GET /v1/gc/jobs?limit=1 ", {0}},
     {ROUTE("GET", "/jobs/{job}/gc", "/jobs/" J "/gc "), {0}},
     {ROUTE("POST", "/jobs/{job}/gc/plan", "/jobs/" J "/gc/plan "), {0}},

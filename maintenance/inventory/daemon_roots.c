@@ -1,0 +1,49 @@
+#include "maintenance/inventory/daemon_roots.h"
+
+#include "backends/common/json_buf.h"
+#include "base/text.h"
+
+/* The daemon drops a list between two pages if the leader changes or many clients read at once. */
+enum { ATTEMPTS_MAX = 4 };
+
+static enum hf_status pages_read(const struct hf_daemon_api *api, struct hf_roots *roots,
+                                 struct hf_error *err)
+{
+    char after[HF_DAEMON_PATH_MAX] = "";
+
+    do {
+        json_auto_t *page = NULL;
+        const json_t *entry;
+        size_t i;
+        enum hf_status status = hf_daemon_get(api, &page, err, "/v1/roots?limit=5000%s%s",
+                                              after[0] != '\0' ? "&after=" : "", after);
+        if (status != HF_OK)
+            return status;
+        const json_t *entries = json_object_get(page, "roots");
+        const char *next = hf_json_text(page, "next");
+        after[0] = '\0';
+        if (!json_is_array(entries) || !hf_percent_encode(after, sizeof after, next, HF_UNRESERVED))
+            return hf_error_set(err, HF_FOREIGN, "the response is not a list of roots");
+        json_array_foreach(entries, i, entry) hf_roots_add_json(roots, entry);
+        hf_services_add_id(&roots->services, HF_SERVICE_HOLDFAST, hf_json_text(page, "store_id"));
+        roots->objects =
+            json_is_true(json_object_get(page, "objects")) ? HF_OBJECTS_LISTED : HF_OBJECTS_OMITTED;
+        if (hf_json_text(page, "incomplete")[0] != '\0')
+            hf_roots_fail(roots, HF_CORRUPT, "%s", hf_json_text(page, "incomplete"));
+        if (hf_json_text(page, "not_checked")[0] != '\0')
+            hf_roots_not_checked(roots, "%s", hf_json_text(page, "not_checked"));
+    } while (after[0] != '\0');
+    return HF_OK;
+}
+
+enum hf_status hf_daemon_roots_read(const struct hf_daemon_api *api, struct hf_roots *out,
+                                    struct hf_error *err)
+{
+    enum hf_status status = HF_CONFLICT;
+
+    for (int i = 0; i < ATTEMPTS_MAX && status == HF_CONFLICT; i++) {
+        hf_roots_release(out);
+        status = pages_read(api, out, err);
+    }
+    return status;
+}

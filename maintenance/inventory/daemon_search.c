@@ -1,0 +1,85 @@
+#include "maintenance/inventory/daemon_search.h"
+
+#include "backends/common/json_buf.h"
+#include "maintenance/inventory/daemon_jobs.h"
+
+#include <stdio.h>
+
+enum hf_status hf_daemon_records_load(struct hf_inventory *inventory,
+                                      const struct hf_daemon_api *api, const char *namespace_,
+                                      char out_mirror[HF_GC_FILES_PATH_MAX], struct hf_error *err)
+{
+    json_auto_t *mirror = NULL;
+
+    enum hf_status status = hf_run_records_load(&inventory->runs, api, namespace_, err);
+    if (status == HF_OK)
+        status = api->get(api->arg, "/v1/mirror/jobs?limit=1", &mirror, err);
+    snprintf(out_mirror, HF_GC_FILES_PATH_MAX, "%s", hf_json_text(mirror, "target"));
+    if (out_mirror[0] != '\0')
+        hf_storage_index_add_mirror(&inventory->index, out_mirror);
+    return status == HF_NOT_FOUND ? HF_OK : status;
+}
+
+/* An older daemon reports no names. A current one reports "name_unread" for a graph that it has not read. */
+static void fill_name(void *api, const char *cluster_path, json_t *job)
+{
+    char path[HF_DAEMON_PATH_MAX + 64];
+
+    if (!json_is_object(json_object_get(job, "graph")) ||
+        (json_object_get(job, "name") != NULL &&
+         !json_is_true(json_object_get(job, "name_unread"))))
+        return;
+    snprintf(path, sizeof path, "%s/graphs/%.32s", cluster_path, hf_json_text(job, "id"));
+    json_object_set_new(job, "name", hf_daemon_graph_name(api, path));
+}
+
+/* The plugin's HA metadata is newer than the last poll of a JobManager. */
+static enum hf_status visit_cluster(struct hf_inventory *inventory, struct hf_daemon_api api,
+                                    const json_t *cluster, struct hf_error *err)
+{
+    const char *ha = hf_json_text(cluster, "ha");
+    char path[HF_DAEMON_PATH_MAX];
+    const struct hf_daemon_cluster_request request = {.api = api,
+                                                      .path = path,
+                                                      .skips_observed = strcmp(ha, "holdfast") == 0,
+                                                      .fill_name = fill_name,
+                                                      .arg = &api};
+
+    if (!hf_daemon_cluster_path(cluster, path))
+        return hf_error_set(err, HF_INVALID, "the name of a cluster is too long");
+    inventory->jobs = json_object_get(cluster, "jobs");
+    enum hf_status status = hf_inventory_of_daemon(inventory, &request, err);
+    if (status == HF_NOT_FOUND && strcmp(ha, "zookeeper") == 0)
+        status = hf_inventory_of_daemon_tree(inventory, &api, hf_json_text(cluster, "cluster"),
+                                             false, err);
+    inventory->jobs = NULL;
+    return status == HF_NOT_FOUND ? HF_OK : status;
+}
+
+enum hf_status hf_daemon_search(struct hf_job_search *search, const struct hf_daemon_api *api,
+                                const char *namespace_, struct hf_error *err)
+{
+    struct hf_daemon_api own = *api;
+    char path[HF_DAEMON_PATH_MAX];
+    json_auto_t *jobs = NULL;
+    const char *name;
+    json_t *each;
+    size_t i;
+
+    search->namespace_ = namespace_;
+    enum hf_status status = hf_daemon_get_list(api, "jobs", namespace_, &jobs, err);
+    json_array_foreach(jobs, i, each)
+    {
+        if (hf_daemon_cluster_path(each, path))
+            fill_name(&own, path, each);
+    }
+    json_auto_t *clusters = hf_job_search_select(search, jobs);
+    json_object_foreach(clusters, name, each)
+    {
+        if (status == HF_OK && hf_inventory_enters(search->inventory, name, NULL))
+            status = visit_cluster(search->inventory, own, each, err);
+    }
+    if (status == HF_OK)
+        hf_job_search_records(search);
+    return status;
+}

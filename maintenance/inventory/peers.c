@@ -1,0 +1,61 @@
+#include "maintenance/inventory/peers.h"
+
+#include "gc/newest.h"
+#include "maintenance/inventory/namesakes.h"
+
+static void load(struct hf_peers *p)
+{
+    const struct hf_peer_sources *sources = &p->sources;
+    struct hf_roots roots = {0};
+    struct hf_error err = {0};
+    struct hf_error why = {0};
+
+    if (p->is_loaded)
+        return;
+    p->is_loaded = true;
+    if (sources->no_roots != NULL)
+        hf_error_set(&err, HF_INVALID, "%s", sources->no_roots);
+    else if (sources->roots.load(sources->roots.arg, &roots, &err) == HF_OK)
+        err = roots.incomplete;
+    if (sources->has_daemon &&
+        hf_daemon_get_list(&sources->api, "jobs", NULL, &p->at_daemon, &why) != HF_OK &&
+        err.status == HF_OK)
+        err = why;
+    if (err.status != HF_OK)
+        p->inventory->warn("whether another cluster has the same job ID was not checked: %s",
+                           err.text);
+    p->is_partial = err.status != HF_OK && sources->no_roots == NULL;
+    hf_roots_append(&p->inventory->roots, &roots);
+    hf_roots_release(&roots);
+}
+
+static const char *other_cluster(void *arg, const char *job, const char *directory)
+{
+    struct hf_peers *p = arg;
+
+    load(p);
+    if (p->is_partial && hf_job_id_is_fixed(job))
+        p->inventory->is_incomplete = true;
+    const char *other = hf_namesake_among_roots(&p->inventory->roots, p->job, directory);
+    const struct hf_daemon_namesakes at_daemon = {
+        .api = p->sources.api,
+        .jobs = p->at_daemon,
+        .is_from_stock_flink = p->sources.is_from_stock_flink};
+    return other != NULL ? other : hf_namesake_at_daemon(&at_daemon, p->job, directory, p->name);
+}
+
+void hf_peers_attach(struct hf_peers *peers, const struct hf_peer_sources *sources,
+                     struct hf_inventory *inventory, struct hf_inventory_job *job)
+{
+    peers->sources = *sources;
+    peers->inventory = inventory;
+    peers->job = job;
+    job->history.other_cluster = job->cluster != NULL ? other_cluster : NULL;
+    job->history.arg = peers;
+}
+
+void hf_peers_release(struct hf_peers *peers)
+{
+    json_decref(peers->at_daemon);
+    peers->at_daemon = NULL;
+}
