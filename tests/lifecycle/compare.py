@@ -25,6 +25,7 @@ from tests.lifecycle import flink
 from tests.lifecycle.history import NAMED, RECOVERIES, History, generate
 from tests.lifecycle.run import FLINK_PROBLEMS, Problem, Run
 from tests.lifecycle.services import CLI, FlinkZooKeeper, Plugin
+from tests.lifecycle.session import Session
 
 PLUGIN, ZOOKEEPER, CONTROL = "plugin", "zookeeper", "zookeeper without cleanups"
 PASSED, BETTER, BOTH_FAIL, WORSE, FAULT = "both pass", "only ZooKeeper HA fails", "both fail alike", "the plugin is worse", "fault of Holdfast"
@@ -55,6 +56,8 @@ class Campaign:
         servers.callback(self._zookeeper.stop)
         self._flink = flink.start(work / "flink", version, plugin)
         servers.callback(self._flink.close)
+        self._session = Session(work / "session", version)
+        servers.callback(self._session.close)
 
     def result(self, name: str, history: History, side: str, repeats_failed: bool) -> Record:
         key = (name, history.digest, side)
@@ -76,7 +79,7 @@ class Campaign:
         work = Path(tempfile.mkdtemp(prefix=f"{name}-{side.split()[0]}-", dir=self.work))
         began, cpu_s, log_start, problem = time.monotonic(), self._cpu_s(), self._flink.log.stat().st_size, None
         with contextlib.closing(Plugin(work) if side == PLUGIN else FlinkZooKeeper(work, self._zookeeper)) as service:
-            run = Run(history, service, self._flink, cleans=side != CONTROL)
+            run = Run(history, service, self._flink, cleans=side != CONTROL, session=self._session if name in RECOVERIES else None)
             try:
                 run.execute()
             except Problem as found:

@@ -20,6 +20,7 @@ from tests.lib.failure import Failure
 from tests.lib.holdfastd import Holdfastd
 from tests.lifecycle.history import CHANGES, CLEANUPS, History
 from tests.lifecycle.services import CLUSTER, Plugin, Service
+from tests.lifecycle.session import Session
 
 READ, WRITE, FAIL, FINISH = range(4)  # as in Commands.java
 NAME = "orders"  # of the job, its predecessor and its successor
@@ -104,6 +105,16 @@ def _new_job(name: str, operators: tuple[str, ...] = ("main",), backend: str = "
     return job
 
 
+def _state_of(ledgers: Iterable[str], replies: Iterable[dict[str, Any]]) -> State:
+    found = {ledger: LedgerState() for ledger in ledgers}
+    for reply in replies:
+        ledger = found[reply["operator"]]
+        ledger.listed.update(reply["list"])
+        if reply["round"] != "absent":
+            ledger.keyed[reply["key"]] = reply["round"]
+    return found
+
+
 def _differences(found: State, expected: State) -> Iterator[str]:
     for name, ledger in expected.items():
         if found[name].listed != ledger.listed:
@@ -126,8 +137,9 @@ def _local(pointer: str) -> Path:
 
 
 class Run:
-    def __init__(self, history: History, service: Service, flink: Oracle, cleans: bool = True) -> None:
-        """cleans: False leaves out the cleanup commands, to show whether they caused a problem."""
+    def __init__(self, history: History, service: Service, flink: Oracle, cleans: bool = True, session: Session | None = None) -> None:
+        """cleans: False leaves out the cleanup commands, to show whether they caused a problem. session: `flink run` also restores each path of `recover` there."""
+        self.session = session
         self.history, self.service, self.flink, self.cleans = history, service, flink, cleans
         self.data = service.work / "data"
         self.ha = service.work / "ha"
@@ -263,12 +275,7 @@ class Run:
 
     def _check_state(self, job: Job) -> None:
         """Reads every key that any job of the run has written, so state that must be absent is checked too."""
-        found = {ledger: LedgerState() for ledger in job.ledgers}
-        for reply in self._send(job, [[READ, key, 0, 0] for key in range((self._round + 1) * KEYS)]):
-            ledger = found[reply["operator"]]
-            ledger.listed.update(reply["list"])
-            if reply["round"] != "absent":
-                ledger.keyed[reply["key"]] = reply["round"]
+        found = _state_of(job.ledgers, self._send(job, [[READ, key, 0, 0] for key in range((self._round + 1) * KEYS)]))
         if found != job.state:
             raise Problem("state", f"job {job.id}: " + "; ".join(_differences(found, job.state))[:500])
 
@@ -464,13 +471,32 @@ class Run:
         self._succeed("recover", CLUSTER, NAME, "--folder", mirror, "--yes", *self.service.cluster_source)
         self.counts["files put back"] += 1
 
-    def _recover(self, expected: str, state: State) -> tuple[str, State]:
-        self._call("stop")
-        self.service.restart()
-        path = self._succeed("recover", *self.service.recover_arguments(NAME, self.data), "-q").removesuffix("\n")
+    def _run_from_recover(self, expected: str, state: State) -> str:
+        """`flink run -s $(holdfast recover NAME -q)`. Returns the path."""
+        arguments = self.service.recover_arguments(NAME, self.data)
+        # Without a record, deleted checkpoints look like a stop with a savepoint, so the command requires the savepoint directory.
+        if not isinstance(self.service, Plugin) and self.history.end != "stop" and not self.history.externalized:
+            if (code := self.service.cli("recover", *arguments, "-q").returncode) != 8:
+                raise Problem("recover", f"the exit code is {code}, although the job may have been stopped with a savepoint")
+            (self.data / "savepoints").mkdir(exist_ok=True)
+            arguments += ["--folder", self.data / "savepoints"]
+        path = self._succeed("recover", *arguments, "-q").removesuffix("\n")
         if _local(path) != _local(expected):
             raise Problem("recover", f"the path is {path!r} instead of {expected}")
         self.counts["paths from recover"] += 1
+        if self.session:
+            options = {**_JOB_OPTIONS, **_BACKENDS[self.job.backend]}
+            if (found := _state_of(self.job.ledgers, self.session.read_state(path, (self._round + 1) * KEYS, options))) != state:
+                raise Problem("recover", f"after `flink run -s {path}`, " + "; ".join(_differences(found, state))[:500])
+            self.counts["restores with `flink run`"] += 1
+        return path
+
+    def _recover(self, expected: str, state: State) -> tuple[str, State]:
+        self._call("stop")
+        path = self._run_from_recover(expected, state)
+        if isinstance(self.service, Plugin):
+            self.service.restart()
+            path = self._run_from_recover(expected, state)
         self.service.delete_cluster()
         self._jobs.clear()
         self.ha = self.service.work / "ha-recovered"

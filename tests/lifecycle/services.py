@@ -35,9 +35,6 @@ class Service:
         """Deletes the HA metadata of the stopped cluster."""
         raise NotImplementedError
 
-    def restart(self) -> None:
-        """Restarts the service if it is the daemon."""
-
     def recover_arguments(self, name: str, storage: Path) -> list[object]:
         """What identifies an ended job to `holdfast recover`."""
         raise NotImplementedError

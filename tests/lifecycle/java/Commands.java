@@ -29,9 +29,12 @@ final class Commands implements Source<int[], SourceSplit, Integer> {
     private static final Map<String, Channel> CHANNELS = new ConcurrentHashMap<>();
 
     private final String job;
+    private final int keys;
 
-    Commands(String job) {
+    /** The source begins with a read of each key below {@code keys}. */
+    Commands(String job, int keys) {
         this.job = job;
+        this.keys = keys;
     }
 
     static Channel channel(String job) {
@@ -68,6 +71,9 @@ final class Commands implements Source<int[], SourceSplit, Integer> {
 
     @Override
     public SourceReader<int[], SourceSplit> createReader(SourceReaderContext context) {
+        for (int key = 0; key < keys; key++) {
+            channel(job).send(READ, key, 0, 0);
+        }
         return new Reader(channel(job));
     }
 

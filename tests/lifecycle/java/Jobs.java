@@ -23,7 +23,7 @@ final class Jobs {
     static StreamGraph ledgers(String job, List<String> operators, Configuration options) throws Exception {
         StreamExecutionEnvironment env = new StreamExecutionEnvironment(options).setMaxParallelism(MAX_PARALLELISM);
         boolean async = options.getString("state.backend.type", "").equals("forst");
-        DataStream<int[]> stream = env.fromSource(new Commands(job), WatermarkStrategy.noWatermarks(), "commands", Ledger.COMMAND)
+        DataStream<int[]> stream = env.fromSource(new Commands(job, 0), WatermarkStrategy.noWatermarks(), "commands", Ledger.COMMAND)
                 .uid("commands").setParallelism(1);
         for (String uid : operators) {
             if (uid.equals("stateless")) {
