@@ -17,8 +17,9 @@
 #include <stdio.h>
 #include <string.h>
 
-/* By this much the storage's clock may be ahead. A successor takes longer to write a checkpoint. */
-enum { END_SLACK_MS = 2000 };
+/* By this much the storage's clock may be ahead. In a shared directory, a successor takes longer to write
+ * a checkpoint. In the job's own, only a new job with the same ID can, which is rarer than a wrong clock. */
+enum { SHARED_END_SLACK_MS = 2000, END_SLACK_MS = 60 * 1000 };
 
 /* The state of a slot, which keeps its connections between copies. */
 struct copier {
@@ -260,7 +261,9 @@ static enum hf_status copy(struct copier *c, struct hf_mirror_progress *progress
         .cluster = cluster.text,
         .flink_version = order->flink_version,
         .resource = resource,
-        .until_ms = order->has_ended && may_share ? order->ended_ms + END_SLACK_MS : 0,
+        .until_ms = order->has_ended
+                        ? order->ended_ms + (may_share ? SHARED_END_SLACK_MS : END_SLACK_MS)
+                        : 0,
         .has_ended = order->has_ended,
         .acquire = acquire,
         .release = release,

@@ -362,6 +362,22 @@ class JobsFromMirrors(MirrorScenario):
             self.daemon.run_timers(5)
         self.check(self.numbers() == [2, 3], f"the mirror has {self.numbers()}")
 
+    def test_a_late_last_copy_ignores_a_new_job_with_the_same_id(self):
+        self.sandbox.reset({"mirror.target": self.to, "mirror.clusters": "default/blue"})
+        job = PluginJob(self, "blue", JOB_A, self.cp1)
+        job.complete(1)
+        self.daemon.run_timers(5)
+        os.rename(self.to, f"{self.to}.unmounted")
+        job.complete(2)
+        job.cancel(delete_cluster=True)
+        self.daemon.run_timers(5)
+        self.storage.snapshot()
+        self.clock.advance(wall=300)
+        self.checkpoint(job.directory, 7)
+        os.rename(f"{self.to}.unmounted", self.to)
+        self.daemon.run_timers(120, 3)
+        self.check(self.numbers() == [1, 2], f"the mirror has {self.numbers()}")
+
     def test_an_unreadable_ha_store_stops_the_cleanup_but_not_the_mirror(self):
         self.mirrored(1)
         self.complete(2)
