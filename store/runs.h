@@ -7,7 +7,7 @@
  *   /runs/notices/<k>/<job>          the job's newest run needs attention
  *
  * Like events (store/events.h), records outlive their cluster, count toward no quota, and join the
- * transaction of the change that they describe. They never decide a recovery, or whether a file is needed.
+ * transaction of the change that they describe. They never decide a recovery, or release a file.
  *
  * store/catalog_runs.h, store/observed_runs.h and znode/history.h write them. */
 #ifndef HF_STORE_RUNS_H

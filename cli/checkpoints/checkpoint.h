@@ -52,7 +52,7 @@ int hf_cli_checkpoint_run(struct hf_cli *cli,
 void hf_cli_checkpoint_identify(struct hf_cli_checkpoint *c);
 
 /* The path of the checkpoint's job directory. HF_INVALID: the checkpoint is not in a job's
- * directory, so Holdfast never deletes it. */
+ * directory. */
 HF_MUST_USE enum hf_status hf_cli_checkpoint_job_folder(const struct hf_cli_checkpoint *c,
                                                         char *out, struct hf_error *err);
 /* A checkpoint outside a job's directory has no pin. */

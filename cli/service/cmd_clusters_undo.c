@@ -112,11 +112,13 @@ static int restore_only_files(struct hf_cli *cli, const char *id, const struct h
     if (note == NULL)
         return hf_cli_fail(err);
     const int code = hf_cli_retired_files_restore(cli, note);
-    const int own = hf_cli_refuse(
-        HF_CONFLICT,
-        "the cluster's HA metadata is no longer in the daemon's trash. Unless an earlier undo has "
-        "restored it, it has expired (trash.keep); `holdfast recover NAME` then shows how to start "
-        "each job from the restored files");
+    const int own =
+        hf_cli_refuse(HF_CONFLICT,
+                      "the cluster's HA metadata is not in the daemon's trash: the deletion was "
+                      "interrupted before it began, an earlier "
+                      "undo has restored it, or it has expired (trash.keep). If `holdfast clusters "
+                      "list` lacks the cluster, `holdfast recover NAME` shows how to start "
+                      "each job from the restored files");
     return code != 0 ? code : own;
 }
 
@@ -183,6 +185,12 @@ int hf_cli_trash_restore(struct hf_cli *cli, const char *id)
         return dry_run(cli, entry);
     if (note != NULL)
         code = hf_cli_retired_files_restore(cli, note);
+    if (code == hf_status_exit(HF_CONFLICT))
+        return hf_cli_refuse(HF_CONFLICT,
+                             "the cluster stays in the trash, because its HA metadata could point "
+                             "to the files of another run. "
+                             "Resolve the conflict above, and repeat `holdfast undo %s`",
+                             id);
     struct hf_cli_request request = {.method = "POST", .path = path};
     if (hf_cli_send(cli, &request, &done, &err) != HF_OK)
         return restore_only_files(cli, id, &err);

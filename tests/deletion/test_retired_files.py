@@ -12,6 +12,7 @@ from tests.deletion.programs import Fault
 from tests.deletion.scenario import JOB_A, JOB_B, PluginJob
 from tests.deletion.storage import read
 from tests.deletion.test_retirement import Retirement
+from tests.rpc.test_runs import facts
 
 JOB_C = "c" * 32
 
@@ -131,6 +132,29 @@ class RetiredCluster(WithFiles):
         for checkpoint in own, from_mirror, self.point:
             self.assert_intact(checkpoint)
         self.assert_deleted(self.retained, self.own_jar)
+
+    def test_a_job_that_failed_before_its_first_checkpoint_keeps_its_restore_path(self):
+        self.cluster()
+        job, now = PluginJob(self, "copy", JOB_B, self.cp2, submit=False), self.clock.now_ms()
+        job.session.call("PUT", f"/graphs/{job.id}", flink_format.job_graph("copy"), facts(graph={"name": "copy", "restore_path": self.uri(self.point)}))
+        job.session.add_checkpoint(job.id, Pointer(1, self.uri(self.point), False), now, now)
+        job.session.call("PUT", f"/results/{job.id}", {"result": {"id": job.id, "application-status": "FAILED"}})
+        for path in f"/jobs/{job.id}/checkpoints", f"/jobs/{job.id}":
+            job.session.call("DELETE", path)
+        job.session.call("POST", f"/results/{job.id}/clean", {"keep": False})
+        job.suspend()
+        self.assertIn("default/copy", self.prepare(*self.line()).output)
+        self.assert_intact(self.point)
+        self.assert_deleted(self.retained)
+
+    def test_the_ha_metadata_does_not_return_to_the_checkpoint_of_another_run(self):
+        self.cluster()
+        undo = self.undo_id(self.prepare(*self.line()))
+        again = PluginJob(self, "orders", JOB_A, self.cp1)
+        again.complete(1, [again.shared_file()])
+        again.cancel(delete_cluster=True)
+        self.refused(5, "stays in the trash", "undo", undo)
+        self.assertIn(undo, self.trash())
 
     def test_a_job_that_continues_elsewhere_keeps_all_files(self):
         def on_another_daemon():
