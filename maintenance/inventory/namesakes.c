@@ -130,3 +130,34 @@ const char *hf_namesake_at_daemon(const struct hf_daemon_namesakes *daemon,
     }
     return NULL;
 }
+
+static json_int_t last_checkpoint_ms(const json_t *run)
+{
+    return hf_json_int(json_object_get(run, "last_checkpoint"), "time");
+}
+
+const char *hf_namesake_among_runs(const struct hf_run_records *runs,
+                                   const struct hf_inventory_job *own, const char *directory,
+                                   char out[HF_RESOURCE_NAME_SIZE])
+{
+    const json_t *own_run = hf_run_record_of(runs, own->cluster, own->history.job, NULL);
+    char theirs[HF_GC_FILES_PATH_MAX];
+    char wanted[HF_GC_FILES_PATH_MAX];
+    char name[HF_RUN_CLUSTER_SIZE];
+    const json_t *run;
+    size_t i;
+
+    if (own_run == NULL || directory == NULL || !hf_uri_canonical(directory, wanted, sizeof wanted))
+        return NULL;
+    json_array_foreach(json_object_get(runs->by_job, own->history.job), i, run)
+    {
+        if (!hf_is_same_cluster(hf_run_record_cluster(run, name), own->cluster) &&
+            last_checkpoint_ms(run) > last_checkpoint_ms(own_run) &&
+            hf_uri_canonical(hf_json_text(run, "checkpoint_dir"), theirs, sizeof theirs) &&
+            strcmp(theirs, wanted) == 0) {
+            snprintf(out, HF_RESOURCE_NAME_SIZE, "%s", name);
+            return out;
+        }
+    }
+    return NULL;
+}

@@ -25,4 +25,10 @@ const char *hf_namesake_at_daemon(const struct hf_daemon_namesakes *daemon,
                                   const struct hf_inventory_job *own, const char *directory,
                                   char out[HF_RESOURCE_NAME_SIZE]);
 
+/* The same among the records of runs, which outlive a job: one that has written to `directory` after the
+ * last recorded checkpoint of `own`. Returns `out` or NULL. */
+const char *hf_namesake_among_runs(const struct hf_run_records *runs,
+                                   const struct hf_inventory_job *own, const char *directory,
+                                   char out[HF_RESOURCE_NAME_SIZE]);
+
 #endif

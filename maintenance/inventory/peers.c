@@ -18,7 +18,8 @@ static void load(struct hf_peers *p)
     else if (sources->roots.load(sources->roots.arg, &roots, &err) == HF_OK)
         err = roots.incomplete;
     if (sources->has_daemon &&
-        hf_daemon_get_list(&sources->api, "jobs", NULL, &p->at_daemon, &why) != HF_OK &&
+        (hf_daemon_get_list(&sources->api, "jobs", NULL, &p->at_daemon, &why) != HF_OK ||
+         hf_run_records_load(&p->runs, &sources->api, NULL, &why) != HF_OK) &&
         err.status == HF_OK)
         err = why;
     if (err.status != HF_OK)
@@ -41,7 +42,9 @@ static const char *other_cluster(void *arg, const char *job, const char *directo
         .api = p->sources.api,
         .jobs = p->at_daemon,
         .is_from_stock_flink = p->sources.is_from_stock_flink};
-    return other != NULL ? other : hf_namesake_at_daemon(&at_daemon, p->job, directory, p->name);
+    if (other == NULL)
+        other = hf_namesake_at_daemon(&at_daemon, p->job, directory, p->name);
+    return other != NULL ? other : hf_namesake_among_runs(&p->runs, p->job, directory, p->name);
 }
 
 void hf_peers_attach(struct hf_peers *peers, const struct hf_peer_sources *sources,
@@ -58,4 +61,5 @@ void hf_peers_release(struct hf_peers *peers)
 {
     json_decref(peers->at_daemon);
     peers->at_daemon = NULL;
+    hf_run_records_release(&peers->runs);
 }

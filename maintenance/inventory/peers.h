@@ -29,6 +29,8 @@ struct hf_peers {
     bool is_partial;
     /* The entries of GET /v1/jobs. */
     json_t *at_daemon;
+    /* Of all namespaces. */
+    struct hf_run_records runs;
     char name[HF_RESOURCE_NAME_SIZE];
 };
 

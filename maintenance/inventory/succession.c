@@ -158,6 +158,7 @@ static bool have_same_application(const struct hf_found_run *a, const struct hf_
     const char *first = hf_found_run_cluster(a);
 
     return hf_yarn_is_named(a->job.yarn, hf_json_text(b->job.yarn, "name")) &&
+           strcmp(hf_json_text(a->job.yarn, "user"), hf_json_text(b->job.yarn, "user")) == 0 &&
            strncmp(first, hf_found_run_cluster(b), strcspn(first, "/_") + 1) == 0;
 }
 

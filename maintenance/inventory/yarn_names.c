@@ -20,8 +20,8 @@ const json_t *hf_yarn_names_of(struct hf_yarn_names *names, const struct hf_inve
         return json_object_get(record, "yarn");
     names->resource_manager.config = inventory->places->config;
     hf_flink_yarn_get(&names->resource_manager, job->cluster, &application);
-    json_t *yarn = json_pack("{s:s, s:s}", "name", application.name, "state",
-                             hf_yarn_state_name(application.state));
+    json_t *yarn = json_pack("{s:s, s:s, s:s}", "name", application.name, "user", application.user,
+                             "state", hf_yarn_state_name(application.state));
     if (names->asked == NULL)
         names->asked = json_array();
     return json_array_append_new(names->asked, yarn) == 0 ? yarn : NULL;

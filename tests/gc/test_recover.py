@@ -513,6 +513,11 @@ class OnHoldfast(WithDaemon):
         self.run_job(JOB, None, "FAILED", name="billing")
         self.assert_no_path(["billing"], NOT_CHECKED, "orders")
 
+    def test_an_ended_job_with_the_same_id_has_left_a_newer_checkpoint(self):
+        self.run_job(JOB, 3, "FAILED")
+        self.run_job(JOB, 9, "FAILED", name="billing", flink=self.cluster("green", "other"))
+        self.assert_no_path(["orders", "-n", "default"], NOT_CHECKED, "other/green")
+
     def test_a_clone_does_not_replace_a_failed_job(self):
         self.shop.submit(FIRST, "orders", None)
         old, own = (self.complete(self.shop, FIRST, number) for number in (6, 80))

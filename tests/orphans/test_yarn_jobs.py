@@ -147,6 +147,14 @@ class Jobs(Base):
             self.assert_path([name], checkpoint)
         self.assert_no_path(["job"], CONFLICT)
 
+    def test_applications_of_other_users_are_other_jobs(self):
+        self.start()
+        for job, user in (HASHED, "prod"), (OTHER_HASHED, "dev"):
+            application, _ = self.run_job("orders", job, user=user)
+            self.yarn.end(application)
+            self.wait_for(application, "killed")
+        self.cli("recover", "orders", code=CONFLICT)
+
     def test_a_thousand_applications_cost_two_requests(self):
         self.start()
         for _ in range(1000):
