@@ -300,7 +300,7 @@ class Needs(Retention):
 class Afterwards(Retention):
     def follow(self, output, verb, *options):
         """Runs the first such command that the output suggests."""
-        return self.prepare(*shlex.split(re.search(rf"holdfast (gc {verb} [^`\n]*)", output)[1]), *options)
+        return self.prepare(*shlex.split(re.search(rf"holdfast ((?:gc )?{verb} [^`\n]*)", output)[1]), *options)
 
     def usage(self):
         return self.prepare("usage", self.uri(self.storage.root), "--no-ha").output
