@@ -1,6 +1,7 @@
 """The CLI behind a proxy or gateway that responds in the daemon's place, or loses the daemon's response."""
 
 import http.server
+import json
 import os
 import re
 import subprocess
@@ -27,10 +28,14 @@ class Gateway(http.server.BaseHTTPRequestHandler):
     """Passes the request to `server.behind`, if set, and sends `server.response`. With None it closes the connection."""
 
     def handle_any(self) -> None:
-        if self.server.behind:
+        response = self.server.response
+        if self.command == "GET" and self.path.endswith("/restore"):  # an undo reads its plan before the change
+            code, answer, *_ = self.server.holdfast.call("GET", self.path)
+            response = code, json.dumps(answer)
+        elif self.server.behind:
             self.server.behind.call(self.command, self.path)
-        if self.server.response:
-            code, body = self.server.response
+        if response:
+            code, body = response
             self.send_response(code)
             self.send_header("Content-Length", str(len(body)))
             self.end_headers()
@@ -47,7 +52,7 @@ class Cli(unittest.TestCase):
         self.daemon = self.enterContext(Daemon())
         self.direct = f"http://127.0.0.1:{self.daemon.port}"
         self.gateway = self.enterContext(http.server.ThreadingHTTPServer(("127.0.0.1", 0), Gateway))
-        self.gateway.behind = None
+        self.gateway.holdfast, self.gateway.behind = self.daemon, None
         self.proxied = f"http://127.0.0.1:{self.gateway.server_port}"
         threading.Thread(target=self.gateway.serve_forever, kwargs={"poll_interval": 0.01}).start()
         self.addCleanup(self.gateway.shutdown)
