@@ -35,6 +35,7 @@ static void add_stock_ha(struct hf_cli *cli, struct hf_cli_options named,
     cli->opt = own;
     if (status == HF_OK) {
         sources->settings.reads_workloads = own.older_than.given ||
+                                            strcmp(cli->command->name, "clusters delete") == 0 ||
                                             own.savepoints_older_than.given ||
                                             strcmp(cli->command->name, "checkpoints delete") == 0;
         status = hf_orphans_open(&sources->orphans, &sources->settings, &err);

@@ -147,6 +147,12 @@ class RetiredCluster(WithFiles):
         self.assert_intact(self.point)
         self.assert_deleted(self.retained)
 
+    def test_a_stopped_workload_keeps_its_restore_path(self):
+        self.cluster()
+        self.kubernetes.add_workload("deployments", "copy", {"args": ["standalone-job", "--fromSavepoint", self.uri(self.retained)]})
+        self.prepare(*self.line("--kubernetes"))
+        self.assert_intact(self.retained)
+
     def test_the_ha_metadata_does_not_return_to_the_checkpoint_of_another_run(self):
         self.cluster()
         undo = self.undo_id(self.prepare(*self.line()))
