@@ -23,11 +23,20 @@ def commit(root: Path) -> str:
     return found[1] if found else ""
 
 
+def _differs_only_in_version(root: Path, described: str, path: str) -> bool:
+    versions = [re.search(r"project\(holdfast VERSION (\S+)", _git(root, "show", f"{each}:CMakeLists.txt")) for each in (described, "HEAD")]
+    old, new = (_git(root, "show", f"{each}:{path}").splitlines() for each in (described, "HEAD"))
+    if not versions[0] or not versions[1] or len(old) != len(new) or old == new:
+        return False
+    return all(after in (before, before.replace(versions[0][1], versions[1][1])) for before, after in zip(old, new))
+
+
 def has_same_product(root: Path, described: str) -> bool:
-    """Whether the current commit differs from that one in nothing but tests and documentation."""
+    """Whether the current commit differs from that one in nothing but tests, documentation and the version number."""
     if described.endswith("-dirty") or not (root / ".git").exists() or not _git(root, "rev-parse", "--verify", "--quiet", f"{described}^{{commit}}"):
         return False
-    return not _git(root, "diff", "--name-only", described, "HEAD", "--", ".", ":(exclude)tests", ":(exclude)docs", ":(exclude)*.md")
+    changed = _git(root, "diff", "--name-only", "--no-renames", described, "HEAD", "--", ".", ":(exclude)tests", ":(exclude)docs", ":(exclude)*.md")
+    return all(_differs_only_in_version(root, described, path) for path in changed.splitlines())
 
 
 def describe(root: Path, ignored: Sequence[Path] = ()) -> str:

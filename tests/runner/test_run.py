@@ -69,18 +69,24 @@ def test_a_long_run_resumes_on_the_same_commit_and_keeps_its_failures(commit, re
     assert [long_run.passed_at(profiles.LONG_RUN, suite.name) for suite in suites] == [commit, None, commit]
 
 
-def test_a_result_outlasts_changes_of_tests_and_documentation_only(tmp_path):
-    def commit(path):
+def test_a_result_outlasts_changes_of_tests_documentation_and_the_version_only(tmp_path):
+    def commit(path, text=None):
         (tmp_path / path).parent.mkdir(exist_ok=True)
-        (tmp_path / path).write_text(path, "utf-8")
+        (tmp_path / path).write_text(text or path, "utf-8")
         for command in (["add", "."], ["-c", "user.name=test", "-c", "user.email=test@example.org", "commit", "-qm", path]):
             subprocess.run(["git", "-C", tmp_path, *command], check=True)
         return run.revision.commit(tmp_path)[:8]
     subprocess.run(["git", "init", "-q", tmp_path], check=True)
-    first = commit("daemon/main.c")
+    commit("CMakeLists.txt", "project(holdfast VERSION 0.7.0 LANGUAGES C)\n")
+    first = commit("deploy/chart.yaml", "version: 0.7.0\nsince: 0.7.0\nreplicas: 3\n")
     for path in ("tests/test_one.py", "docs/page.json", "flink/README.md"):
         commit(path)
         assert run.revision.has_same_product(tmp_path, first)
     assert not any(run.revision.has_same_product(tmp_path, name) for name in (f"{first}-dirty", "0123abcd"))
+    commit("CMakeLists.txt", "project(holdfast VERSION 0.8.0 LANGUAGES C)\n")
+    released = commit("deploy/chart.yaml", "version: 0.8.0\nsince: 0.7.0\nreplicas: 3\n")
+    assert run.revision.has_same_product(tmp_path, first)
+    changed = commit("deploy/chart.yaml", "version: 0.8.0\nsince: 0.7.0\nreplicas: 2\n")
+    assert not any(run.revision.has_same_product(tmp_path, name) for name in (first, released))
     commit("flink/pom.xml")
-    assert not run.revision.has_same_product(tmp_path, first)
+    assert not run.revision.has_same_product(tmp_path, changed)
