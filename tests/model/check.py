@@ -4,7 +4,7 @@
   python3 -m tests.model.check --large        the larger ones (minutes, up to 6 GB)
   python3 -m tests.model.check --only TEXT    those whose line contains TEXT
   python3 -m tests.model.check --again        also those whose search was complete before, with the same model and the same checker
-  python3 -m tests.model.check --json FILE    writes the figures;  --table  prints them as in docs/model/README.md
+  python3 -m tests.model.check --json FILE    writes the figures;  --table  prints them all (docs/model/README.md has an excerpt)
 """
 
 import argparse
