@@ -5,7 +5,8 @@
  *   3. count, for the progress, while `to` has a test object that must not appear in `from`
  *   4. probe a bucket, because the daemon opens a store in use even if its puts are not atomic
  *   5. copy each object with a create, read it back and compare the bytes
- *   6. copy the mark: a daemon starts only where it finds one
+ *   6. check that the log of `from` still ends where it did in the plan
+ *   7. copy the mark: a daemon starts only where it finds one
  *
  * Objects up to PIECE go through SLOTS, 32 at a time; larger ones go alone, piece by piece, and are
  * compared by hash. An object that exists with the same bytes is left as it is, which is how a
@@ -19,7 +20,6 @@
 #include "base/memory.h"
 #include "base/uri.h"
 #include "loop/clock.h"
-#include "store/record.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -52,7 +52,8 @@ enum mode { COPY, COUNT, COUNT_AND_COMPARE };
 struct copying {
     struct hf_store_copy *copy;
     enum mode mode;
-    uint64_t bytes; /* of all objects of `from` */
+    uint64_t bytes;             /* of all objects of `from` */
+    struct hf_position log_end; /* the newest record that a listing of `from` has shown */
     struct slot slots[SLOTS];
     size_t count; /* of the slots that are taken */
     uv_loop_t loop;
@@ -292,13 +293,34 @@ static enum hf_status for_each(struct copying *c, struct side *side, visit_fn vi
     return status;
 }
 
+static enum hf_status find_log_end(struct copying *c, const struct hf_blob_entry *entry,
+                                   struct hf_error *err)
+{
+    struct hf_position at;
+
+    (void)err;
+    if (hf_log_name_parse(entry->name, &at) && hf_position_compare(at, c->log_end) > 0)
+        c->log_end = at;
+    return HF_OK;
+}
+
+/* Every acknowledged write and every takeover extends the log. */
+static enum hf_status check_log_end(const struct copying *c, struct hf_error *err)
+{
+    if (hf_position_compare(c->log_end, c->copy->log_end) == 0)
+        return HF_OK;
+    return hf_error_set(err, HF_CONFLICT,
+                        "%.200s has new log records, so a daemon is still using it; stop all "
+                        "replicas, and copy again to an empty destination",
+                        c->from.name);
+}
+
 static enum hf_status count_one(struct copying *c, const struct hf_blob_entry *entry,
                                 struct hf_error *err)
 {
-    (void)err;
     c->bytes += entry->size;
     c->copy->all++;
-    return HF_OK;
+    return find_log_end(c, entry, err);
 }
 
 static enum hf_status copy_one(struct copying *c, const struct hf_blob_entry *entry,
@@ -353,6 +375,7 @@ static enum hf_status plan_all(struct copying *c, struct hf_error *err)
     }
     c->copy->copied = c->copy->all - c->copy->there;
     c->copy->copied_bytes = c->bytes;
+    c->copy->log_end = c->log_end;
     return status;
 }
 
@@ -371,17 +394,22 @@ static enum hf_status count_with_witness(struct copying *c, struct hf_error *err
         status = for_each(c, &c->from, count_one, err);
     hf_blob_remove(to->blob, &to->call.req, c->witness, hf_blob_waited_cb);
     (void)!hf_blob_wait(&c->loop, &to->call, NULL);
-    return status;
+    return status == HF_OK ? check_log_end(c, err) : status;
 }
 
 static enum hf_status check_and_count(struct copying *c, struct hf_error *err)
 {
+    struct hf_id id;
+    uint64_t made_ms;
     enum hf_status status = read_piece(c, &c->from, HF_STORE_META_NAME, 0, err);
 
     if (status == HF_NOT_FOUND)
         return hf_error_set(err, HF_NOT_FOUND,
                             "%.300s is not a Holdfast store: it has no " HF_STORE_META_NAME,
                             c->from.name);
+    if (status == HF_OK &&
+        hf_store_meta_decode(hf_buf_bytes(&c->from.call.req.data), &id, &made_ms, err) == HF_OK)
+        hf_hex_encode(id.bytes, sizeof id.bytes, c->copy->store_id);
     c->bytes = c->from.call.req.size;
     if (status == HF_OK)
         status = for_each(c, &c->to, expect_ours, err);
@@ -402,6 +430,10 @@ static enum hf_status copy_all(struct copying *c, struct hf_error *err)
     status = for_each(c, &c->from, copy_one, err);
     if (status == HF_OK)
         status = slots_copy(c, err);
+    if (status == HF_OK)
+        status = for_each(c, &c->from, find_log_end, err);
+    if (status == HF_OK)
+        status = check_log_end(c, err);
     if (status == HF_OK)
         status = copy_object(c, HF_STORE_META_NAME, 0, err);
     return status == HF_OK ? slots_copy(c, err) : status;

@@ -6,6 +6,7 @@
 #define HF_BACKENDS_TOOLS_STORE_COPY_H
 
 #include "base/config.h"
+#include "store/record.h"
 
 /* Order and progress of one copy. The caller fills in the first four fields; the rest counts. */
 struct hf_store_copy {
@@ -22,9 +23,15 @@ struct hf_store_copy {
     uint64_t copied;
     uint64_t copied_bytes;
     uint64_t there; /* objects that `to` had already, with the same bytes */
+
+    /* Set by hf_store_copy_plan. */
+    char store_id[2 * HF_ID_SIZE + 1]; /* of `from`, in hex; "": its marker is corrupt */
+    struct hf_position log_end;        /* the newest record of `from` */
 };
 
-/* Each object is read back and compared. The store's mark goes last, so no daemon starts on half a
+/* Call hf_store_copy_plan first.
+ *
+ * Each object is read back and compared. The store's mark goes last, so no daemon starts on half a
  * copy. A copy that failed can be started again, and continues.
  *
  * No daemon may run on either store: a folder is locked meanwhile, a bucket cannot be.
@@ -32,7 +39,7 @@ struct hf_store_copy {
  *   HF_NOT_FOUND   `from` is no store of Holdfast
  *   HF_EXISTS      `to` holds something else
  *   HF_CORRUPT     an object is read back with other bytes than were written
- *   HF_CONFLICT    `from` has changed meanwhile, or concurrent puts both succeed on `to`
+ *   HF_CONFLICT    `from` has changed since the plan, or concurrent puts both succeed on `to`
  * Any other status comes from one of the stores. */
 HF_MUST_USE enum hf_status hf_store_copy(struct hf_store_copy *copy, struct hf_error *err);
 /* Makes the checks of hf_store_copy that need no write, and counts what it would copy.

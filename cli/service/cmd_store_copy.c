@@ -1,12 +1,19 @@
 /* `holdfast store copy` (docs/operations/README.md, "Moving the store"). */
 #include "backends/tools/store_copy.h"
+#include "backends/tools/doctor_checks.h"
 #include "base/memory.h"
+#include "base/uri.h"
+#include "cli/common/client.h"
 #include "cli/common/command.h"
 #include "cli/common/confirm.h"
 #include "cli/common/output.h"
 #include "cli/common/settings.h"
 
 #include <inttypes.h>
+#include <string.h>
+
+/* The copy is an outage, which a host that is switched off must not prolong by much. */
+enum { STATUS_TIMEOUT_MS = 3000 };
 
 /* Progress for people; true: the copy goes on. */
 static bool print_progress(void *arg, const struct hf_store_copy *copy)
@@ -34,6 +41,67 @@ static int print_copied(struct hf_cli *cli, const struct hf_store_copy *copy)
     return 0;
 }
 
+/* A copy has the ID of its source, and on another server it can have the same URI. A daemon that
+ * has started on that copy has a later epoch. */
+static bool leads_on_source(const json_t *status, const struct hf_store_copy *copy)
+{
+    char used[HF_CONFIG_TEXT_MAX + HF_URI_AUTHORITY_SIZE];
+    char source[sizeof used];
+
+    return strcmp(hf_cli_text(status, "state", ""), "leading") == 0 &&
+           strcmp(hf_cli_text(status, "store_id", "-"), copy->store_id) == 0 &&
+           (uint64_t)hf_json_int(status, "epoch") == copy->log_end.epoch &&
+           hf_uri_canonical(hf_cli_text(status, "store", ""), used, sizeof used) &&
+           hf_uri_canonical(copy->from->store, source, sizeof source) && strcmp(used, source) == 0;
+}
+
+/* An idle leader leaves no trace in a store without a lock. A replica that becomes the leader
+ * after this check extends the log, which hf_store_copy detects. */
+static enum hf_status check_no_leader(struct hf_cli *cli, const struct hf_store_copy *copy,
+                                      struct hf_error *err)
+{
+    if (cli->opt.timeout == NULL)
+        cli->timeout_ms = STATUS_TIMEOUT_MS;
+    for (size_t i = 0; i < cli->endpoint_count; i++) {
+        json_auto_t *replica = NULL;
+        json_auto_t *leader = NULL;
+        char url[sizeof cli->answered];
+
+        snprintf(url, sizeof url, "%s", cli->endpoints[i]);
+        enum hf_status status = hf_cli_get_from(cli, url, "/v1/status", &replica, err);
+        if (status == HF_OK && strcmp(hf_cli_text(replica, "state", ""), "leading") != 0 &&
+            hf_cli_leader_take(cli, url, replica, url, sizeof url))
+            status = hf_cli_get_from(cli, url, "/v1/status", &leader, err);
+        if (status == HF_OK && leads_on_source(leader != NULL ? leader : replica, copy))
+            return hf_error_set(err, HF_CONFLICT,
+                                "%.200s is in use by the daemon at %.100s; stop all replicas, or "
+                                "use `holdfast backup`",
+                                copy->from->store, url);
+        if (status != HF_OK && status != HF_UNAVAILABLE)
+            hf_cli_warn("cannot check whether the daemon at %s uses the source: %s", url,
+                        err->text);
+    }
+    return HF_OK;
+}
+
+/* A directory has a lock. The daemon's status would also match a volume snapshot that is mounted at
+ * the same path. */
+static enum hf_status check_source_is_stopped(struct hf_cli *cli, const struct hf_store_copy *copy,
+                                              struct hf_error *err)
+{
+    const struct hf_cli_options *opt = &cli->opt;
+
+    if (hf_trial_folder(copy->from) == NULL)
+        return check_no_leader(cli, copy, err);
+    if (opt->endpoint != NULL || opt->holdfast_context != NULL || opt->timeout != NULL ||
+        opt->ca_file != NULL || opt->cert_file != NULL || opt->key_file != NULL ||
+        opt->token_file != NULL)
+        hf_cli_warn(
+            "'store copy' does not use the daemon's connection options if the source is a "
+            "directory");
+    return HF_OK;
+}
+
 static int run_copy(struct hf_cli *cli)
 {
     struct hf_cli_progress progress = {.what = "copying"};
@@ -52,7 +120,8 @@ static int run_copy(struct hf_cli *cli)
                               &to, &err) != HF_OK)
         return hf_cli_fail(&err);
     struct hf_store_copy copy = {.from = from, .to = to, .go_on = print_progress, .arg = &progress};
-    if (hf_store_copy_plan(&copy, cli->opt.dry_run, &err) != HF_OK)
+    if (hf_store_copy_plan(&copy, cli->opt.dry_run, &err) != HF_OK ||
+        check_source_is_stopped(cli, &copy, &err) != HF_OK)
         return hf_cli_fail(&err);
     snprintf(action, sizeof action, "Copy to %.250s", to->store);
     const struct hf_cli_change change = {.action = action,
@@ -77,15 +146,17 @@ const struct hf_cli_command hf_command_store_copy = {
     .name = "store copy",
     .summary = "Copy a stopped metadata store to another store of any type",
     .description =
-        "Stop all daemons on both stores first: a directory store is locked while in use, but a "
-        "bucket has no lock. Every object is read back and compared. After an interruption, run "
-        "the same command again to resume.",
+        "Stop all daemons on both stores first. The command refuses a source that is locked, "
+        "that gets new log records, or that the leader behind --endpoint uses. Every object is "
+        "read back and compared. After an interruption, run the same command again to resume.",
     .run = run_copy,
-    .options = "quiet config from to-config to",
+    .options = HF_CLI_DAEMON "quiet config from to-config to",
     .outputs = "json",
     .changes = true,
     .confirms = true,
+    .tolerates_failed_requests = true,
     .rules = {{"quiet", .help = "do not print the summary before the copy"},
+              {"timeout", .help = "time limit of each request to a daemon (default: 3)"},
               {"config", .help = "holdfastd configuration file of the source store"},
               {"from", .value = "URL", .help = "the source store; overrides `store` of --config"},
               {"to", .value = "URL", .help = "the target store; overrides `store` of --to-config"}},

@@ -334,6 +334,8 @@ UNPROVEN = {
        for name in ("gc plan", "gc purge", "gc run", "prune", "usage")},
     **{(name, "unclaimed"): "it matters only if an ended job's last checkpoint has vanished; see tests/deletion/test_evidence.py" for name in ("gc plan", "gc run")},
     **{(name, "flink-conf"): "it matters only for a store in a bucket; see tests/contract/test_existing_access.py" for name in ("store copy", "restore")},
+    **{("store copy", option): "it matters only for a source without a lock; see tests/rpc/test_store_copy.py"
+       for option in ("endpoint", "holdfast-context", "timeout", "ca-file", "cert-file", "key-file", "token-file")},
     **{("checkpoints mirror", option): "it changes only when files are copied; see tests/gc/test_mirror.py" for option in ("follow", "interval", "bandwidth")},
     **{("checkpoints copy", option): "an HA source is read only for a _metadata with wrong paths; see tests/deletion/test_wrong_paths.py"
        for option in ("from", "in", "holdfast", "kubernetes", "kubeconfig", "context", "all-namespaces", "zookeeper", "zookeeper-root")},
