@@ -302,6 +302,7 @@ static void round_begin(struct hf_alert_sources *s, uint64_t now)
 {
     s->round_at_ms = now;
     s->part = ROUND_QUOTAS;
+    hf_scanner_begin_round(s->in.scanner);
     hf_job_alerts_begin(s->jobs);
     s->at.path[0] = '\0';
     for (size_t i = 0; i < HF_COUNT_OF(round_rules); i++)

@@ -165,6 +165,18 @@ static json_t *service_orphans(struct hf_service *service)
     return hf_scanner_report(hf_daemon_of(service)->scanner);
 }
 
+static enum hf_workload service_workload(struct hf_service *service,
+                                         const struct hf_job_cluster *cluster)
+{
+    return hf_scanner_workload(hf_daemon_of(service)->scanner, cluster);
+}
+
+static void service_workload_wanted(struct hf_service *service,
+                                    const struct hf_job_cluster *cluster)
+{
+    hf_scanner_note_leaderless(hf_daemon_of(service)->scanner, cluster);
+}
+
 static void service_admission_scan(struct hf_service *service, struct hf_admission_query *query)
 {
     hf_admission_scans_start(hf_daemon_of(service)->admission_scans, query);
@@ -310,6 +322,8 @@ const struct hf_service_ops hf_daemon_service_ops = {
     .step_down = service_step_down,
     .review = hf_security_review,
     .orphans = service_orphans,
+    .workload = service_workload,
+    .workload_wanted = service_workload_wanted,
     .admission_scan = service_admission_scan,
     .znode_users = service_znode_users,
     .znodes_edit = service_znodes_edit,

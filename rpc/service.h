@@ -19,6 +19,7 @@
 
 struct hf_access;
 struct hf_admission_query;
+struct hf_job_cluster;
 struct hf_recover_query;
 struct hf_service;
 struct hf_znode_edit;
@@ -119,6 +120,15 @@ enum hf_succession {
     HF_SUCCESSION_LATE, /* its takeover takes long, perhaps because the store is unavailable */
 };
 
+/* What Kubernetes should do with a cluster that has no leader. */
+enum hf_workload {
+    HF_WORKLOAD_UNKNOWN,   /* no scan has found its workload */
+    HF_WORKLOAD_SUSPENDED, /* or scaled to zero */
+    HF_WORKLOAD_STARTING,  /* it should run, and the grace period has not ended */
+    HF_WORKLOAD_RESUMING,  /* the same, after it was suspended */
+    HF_WORKLOAD_OVERDUE,   /* it should have a leader by now */
+};
+
 /* Functions of the daemon. One that may be NULL says so. */
 struct hf_service_ops {
     /* Whether this replica serves as the leader; only then do `pending`, `confirmed` and
@@ -160,6 +170,10 @@ struct hf_service_ops {
     /* New reference: the answer to GET /v1/orphans, of all clusters. The caller removes those
      * that the user may not see. */
     json_t *(*orphans)(struct hf_service *service);
+    /* For a cluster on the plugin or in server mode. May be NULL. */
+    enum hf_workload (*workload)(struct hf_service *service, const struct hf_job_cluster *cluster);
+    /* Has the scans read the cluster's workload, for as long as each round of alerts repeats this. */
+    void (*workload_wanted)(struct hf_service *service, const struct hf_job_cluster *cluster);
     /* Scans the clusters of an admission request; see rpc/admission.h. */
     void (*admission_scan)(struct hf_service *service, struct hf_admission_query *query);
     /* Maps access rules to znodes. Returns NULL unless the ZooKeeper-compatible endpoint is in server

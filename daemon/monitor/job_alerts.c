@@ -259,7 +259,6 @@ static void application_report(struct hf_job_alerts *s, const struct hf_job_clus
                             "daemon's log");
 }
 
-/* An eviction or an upgrade whose new pod never starts looks like a suspension. */
 static void leader_report(struct hf_job_alerts *s, const struct hf_job_cluster *cluster,
                           size_t count, const char *names, size_t named)
 {
@@ -268,14 +267,22 @@ static void leader_report(struct hf_job_alerts *s, const struct hf_job_cluster *
 
     if (named > 0 && named < count)
         snprintf(more, sizeof more, " and %zu more", count - named);
+    if (cluster->yarn == HF_YARN_UNKNOWN)
+        s->service->ops->workload_wanted(s->service, cluster);
     if (cluster->yarn != HF_YARN_UNKNOWN)
         application_report(s, cluster, count, names, more);
     else if (cluster->is_stopped)
-        hf_alerts_set(
-            s->alerts, true, HF_ALERT_CLUSTER_NO_LEADER, &labels, HF_ALERT_INFO,
-            "The JobManager has shut down in order with %zu unfinished job(s)%s%s. This "
-            "is expected while the FlinkDeployment is suspended. Otherwise check its pods",
-            count, names, more);
+        hf_alerts_set(s->alerts, true, HF_ALERT_CLUSTER_NO_LEADER, &labels, HF_ALERT_INFO,
+                      "%s. It has %zu unfinished job(s)%s%s%s", hf_job_cluster_stop_reason(cluster),
+                      count, names, more,
+                      cluster->workload == HF_WORKLOAD_UNKNOWN
+                          ? ". Check its pods, and that orphans.kubernetes covers its namespace"
+                          : "");
+    else if (cluster->workload == HF_WORKLOAD_OVERDUE)
+        hf_alerts_set(s->alerts, true, HF_ALERT_CLUSTER_NO_LEADER, &labels, HF_ALERT_CRITICAL,
+                      "The cluster has %zu unfinished job(s) and no leading JobManager%s%s. Its "
+                      "workload should run; check the workload's status and its pods",
+                      count, names, more);
     else
         hf_alerts_set(s->alerts, true, HF_ALERT_CLUSTER_NO_LEADER, &labels, HF_ALERT_CRITICAL,
                       "The cluster has %zu unfinished job(s) and no leading JobManager%s%s. If the "

@@ -7,6 +7,7 @@
 #include "base/mutant.h"
 #include "daemon/common/orphan_sources.h"
 #include "daemon/gc/root_loader.h"
+#include "daemon/orphans/workloads.h"
 #include "daemon/orphans/yarn_clusters.h"
 #include "daemon/orphans/znode_copy.h"
 #include "loop/background.h"
@@ -22,6 +23,7 @@ struct scan {
     struct hf_scan_order order;
     struct hf_keyspace znodes;
     struct hf_flink_yarn yarn;
+    json_t *workloads;
     bool keeps_files; /* orphans.policy: quarantine */
     struct hf_scan_summary summary;
     struct hf_wire findings;
@@ -141,6 +143,8 @@ static enum hf_status scan_with(struct scan *scan, struct hf_orphans *orphans, s
         hf_log_warn("orphans.not_checked", "what=%s", orphans->found.skipped);
     if (status == HF_OK && !findings_write(scan, orphans))
         status = hf_error_set(err, HF_NO_MEMORY, "no memory for the scan results");
+    if (status == HF_OK && settings.kubernetes)
+        hf_workloads_answer(scan->workloads, orphans);
     if (status == HF_OK && scan->order.cleans && settings.kubernetes)
         clean_all(scan, orphans, false);
     if (status == HF_OK && scan->order.cleans && settings.zookeeper != NULL)
@@ -163,6 +167,7 @@ static void scan_run(struct hf_slot *slot, struct hf_wire *request, struct hf_wi
     struct hf_error *err = &scan.summary.error;
 
     HF_WIRE(request, scan.order);
+    hf_wire_json(request, &scan.workloads);
     hf_yarn_clusters_answer(request, &scan.yarn, scan.order.is_own_door, result);
     hf_znode_copy_read(request, &scan.znodes);
     if (orphans == NULL || !hf_wire_is_good(request))
@@ -171,6 +176,8 @@ static void scan_run(struct hf_slot *slot, struct hf_wire *request, struct hf_wi
         err->status = scan_with(&scan, orphans, err);
     hf_flink_yarn_release(&scan.yarn);
     scan.summary.took_ms = hf_clock_now_ms() - begin_ms;
+    hf_wire_json(result, &scan.workloads);
+    json_decref(scan.workloads);
     HF_WIRE(result, scan.summary);
     if (err->status == HF_OK)
         hf_wire_plain(result, scan.findings.message.data, scan.findings.message.size);

@@ -1,6 +1,6 @@
 /* daemon/orphans/scan_task.h: one orphan scan with its cleanup, in the task process. The request is a
- * struct hf_scan_order, followed by the clusters of yarn_clusters.h, and by the znodes if it is of the
- * daemon's own endpoint. The result has the applications of those clusters and a
+ * struct hf_scan_order, followed by the table of workloads.h, the clusters of yarn_clusters.h, and the znodes
+ * if it is of the daemon's own endpoint. The result has the applications of those clusters, the table and a
  * struct hf_scan_summary, followed after a success by the JSON of the pairs and of each cluster. */
 #ifndef HF_DAEMON_ORPHANS_SCAN_TASK_H
 #define HF_DAEMON_ORPHANS_SCAN_TASK_H

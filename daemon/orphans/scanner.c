@@ -1,5 +1,6 @@
 /* A scan is due every orphans.interval, and sooner when a watch of the API server reports that an owner
- * of HA metadata was created or deleted, or when the leader of a cluster on YARN has changed. A scan that fails changes nothing: the last complete one
+ * of HA metadata was created or deleted, when the leader of a cluster on YARN has changed, or when
+ * workloads.h needs one. A scan that fails changes nothing: the last complete one
  * counts until it is too old (hf_scanner_knows). */
 #include "daemon/orphans/scanner.h"
 
@@ -11,6 +12,7 @@
 #include "daemon/common/orphan_sources.h"
 #include "daemon/common/state_dir.h"
 #include "daemon/orphans/scan_task.h"
+#include "daemon/orphans/workloads.h"
 #include "daemon/orphans/yarn_clusters.h"
 #include "daemon/orphans/znode_copy.h"
 #include "loop/background.h"
@@ -70,8 +72,10 @@ struct hf_scanner {
     uint64_t kicks;
     bool leads;
     bool has_task;
-    bool has_yarn;    /* a cluster of the daemon has run on YARN */
-    uint64_t yarn_ms; /* wall; when a scan last listed those clusters under this lead */
+    bool has_yarn;       /* a cluster of the daemon has run on YARN */
+    uint64_t yarn_ms;    /* wall; when a scan last listed those clusters under this lead */
+    json_t *workloads;   /* the table of workloads.h; NULL: Kubernetes is not scanned */
+    uint64_t started_ms; /* wall; the newest scan */
     /* The running scan. */
     bool is_own_door;
     bool is_deposed;     /* the lead was lost since its start */
@@ -239,6 +243,7 @@ static void scan_done(struct hf_run *run, struct hf_wire *result, const struct h
 {
     struct hf_scanner *scanner = run->owner;
     struct hf_scan_summary summary;
+    json_auto_t *workloads = NULL;
 
     if (result == NULL) {
         const uint64_t retry_at = hf_clock_now_ms() + hf_task_fail(&scanner->task);
@@ -247,6 +252,8 @@ static void scan_done(struct hf_run *run, struct hf_wire *result, const struct h
         return;
     }
     hf_yarn_update_read(&scanner->yarn, result);
+    hf_wire_json(result, &workloads);
+    hf_workloads_update(scanner->workloads, workloads, scanner->started_ms);
     HF_WIRE(result, summary);
     scanner->task.failures = 0;
     scanner->took_ms = summary.took_ms;
@@ -322,6 +329,7 @@ static void scan_start(struct hf_run *run)
         .cleans = scanner->leads && strcmp(scanner->config->orphans_policy, "report") != 0};
 
     scanner->task.due_at = run->started_at + scanner->config->orphans_interval;
+    scanner->started_ms = hf_clock_wall_ms();
     scanner->is_kicked = scanner->is_deposed = false;
     scanner->is_own_door = order.is_own_door;
     scanner->has_sources = order.has_sources;
@@ -344,6 +352,7 @@ static void scan_start(struct hf_run *run)
     snprintf(order.zookeeper, sizeof order.zookeeper, "%s", zookeeper);
     memcpy(order.door_identity, scanner->door_identity, sizeof order.door_identity);
     HF_WIRE(&scanner->wire, order);
+    hf_wire_json(&scanner->wire, &scanner->workloads);
     scanner->copying = (struct hf_job){.run = request_write, .done = request_send};
     const bool reads_state = order.is_own_door || scanner->asks_yarn;
     if (reads_state)
@@ -374,6 +383,24 @@ void hf_scanner_note_cluster(struct hf_scanner *scanner, struct hf_keyspace ks,
         (scanner->yarn_ms < changed_ms + window_ms && changed_ms <= hf_clock_wall_ms() &&
          !hf_yarn_has_ended(record.application.state)))
         scan_soon(scanner);
+}
+
+void hf_scanner_begin_round(struct hf_scanner *scanner)
+{
+    hf_workloads_expire(scanner->workloads);
+}
+
+void hf_scanner_note_leaderless(struct hf_scanner *scanner, const struct hf_job_cluster *cluster)
+{
+    if (scanner->workloads != NULL &&
+        hf_workloads_note(scanner->workloads, cluster, scanner->started_ms))
+        scan_soon(scanner);
+}
+
+enum hf_workload hf_scanner_workload(const struct hf_scanner *scanner,
+                                     const struct hf_job_cluster *cluster)
+{
+    return hf_workloads_get(scanner->workloads, cluster);
 }
 
 /* If a watch cannot be opened, the daemon still starts and runs the periodic scans. */
@@ -433,6 +460,7 @@ static void scanner_lost_lead(void *owner)
 
     scanner->leads = false;
     scanner->is_deposed = true;
+    json_object_clear(scanner->workloads);
     if (scanner->task.run != NULL)
         hf_run_stop(scanner->task.run);
 }
@@ -459,6 +487,7 @@ static void scanner_free(void *owner)
     scan_free(scanner->last);
     scan_free(scanner->loaded);
     json_decref(scanner->replaced);
+    json_decref(scanner->workloads);
     hf_wire_release(&scanner->wire);
     hf_yarn_update_release(&scanner->yarn);
     hf_free(scanner);
@@ -485,6 +514,7 @@ struct hf_scanner *hf_scanner_new(uv_loop_t *loop, struct hf_runner *runner,
     scanner->loop = loop;
     scanner->runner = runner;
     scanner->queue = hf_queue_new(runner, &hf_scan_kind, &ops, scanner);
+    scanner->workloads = config->orphans_kubernetes ? json_object() : NULL;
     scanner->wire = hf_wire_writer();
     scanner->loading.step = loading_step;
     scanner->freeing.step = freeing_step;

@@ -24,6 +24,13 @@ struct hf_scanner *hf_scanner_new(uv_loop_t *loop, struct hf_runner *runner,
 void hf_scanner_note_cluster(struct hf_scanner *scanner, struct hf_keyspace ks,
                              const char *cluster_path);
 
+/* On the leader, in each round over all clusters: the scans search for the workloads of the clusters that
+ * have unfinished jobs and no leader. See workloads.h. */
+void hf_scanner_begin_round(struct hf_scanner *scanner);
+void hf_scanner_note_leaderless(struct hf_scanner *scanner, const struct hf_job_cluster *cluster);
+enum hf_workload hf_scanner_workload(const struct hf_scanner *scanner,
+                                     const struct hf_job_cluster *cluster);
+
 /* New reference: the body of GET /v1/orphans. NULL: no memory. */
 json_t *hf_scanner_report(const struct hf_scanner *scanner);
 /* The cluster as the last complete scan saw it. Borrowed until the loop turns. NULL: it was

@@ -62,6 +62,27 @@ static void yarn_read(struct hf_job_cluster *c)
                       record.application.ended_ms + HF_RUNS_FAILURE_MS > wall_ms(c);
 }
 
+/* A JobManager shuts down in the same way for a suspension, an upgrade and an eviction. */
+static void workload_read(struct hf_job_cluster *c)
+{
+    if (c->is_led || c->source > HF_SOURCE_ZOOKEEPER || c->service->ops->workload == NULL)
+        return;
+    c->workload = c->service->ops->workload(c->service, c);
+    if (c->workload == HF_WORKLOAD_SUSPENDED || c->workload == HF_WORKLOAD_RESUMING)
+        c->is_stopped = true;
+    else if (c->workload == HF_WORKLOAD_OVERDUE)
+        c->is_stopped = false;
+}
+
+const char *hf_job_cluster_stop_reason(const struct hf_job_cluster *c)
+{
+    if (c->workload == HF_WORKLOAD_UNKNOWN)
+        return "The JobManager has shut down, and it is not known whether the cluster should run";
+    return c->workload == HF_WORKLOAD_SUSPENDED
+               ? "The cluster's workload is suspended or scaled to zero"
+               : "The cluster's workload should run, and its JobManager has not started yet";
+}
+
 bool hf_cluster_awaits_adoption(struct hf_service *service, struct hf_keyspace ks,
                                 const char *cluster_path)
 {
@@ -97,6 +118,7 @@ void hf_job_cluster_init(struct hf_job_cluster *out, struct hf_service *service,
         json_auto_t *live = service->ops->observed(service, ref->path);
         out->is_led = json_is_true(json_object_get(live, "answers"));
     }
+    workload_read(out);
     yarn_read(out);
 }
 
@@ -329,6 +351,8 @@ static const char *no_leader_reason(const struct hf_job_cluster *c)
                "with newer checkpoints";
     if (c->awaits_adoption)
         return "No JobManager leads the cluster; failsafe mode may have recorded newer checkpoints";
+    if (c->workload == HF_WORKLOAD_OVERDUE)
+        return "No JobManager leads the cluster, although its workload should run";
     if (yarn == HF_YARN_ACTIVE)
         return "No JobManager leads the cluster; its YARN application has not ended";
     return yarn == HF_YARN_NOT_CHECKED
@@ -381,7 +405,7 @@ static void health_of_status(struct hf_job_view *view)
         health_note(view, HF_HEALTH_WARNING, "The job is restarting");
         break;
     case HF_STATUS_STOPPED:
-        health_note(view, HF_HEALTH_WARNING, "The JobManager has shut down, as in a suspension");
+        health_note(view, HF_HEALTH_WARNING, hf_job_cluster_stop_reason(c));
         break;
     case HF_STATUS_RUNNING:
         if (c->awaits_adoption)

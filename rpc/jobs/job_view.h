@@ -64,9 +64,10 @@ struct hf_job_cluster {
     char name[HF_NAME_MAX + 1];
     /* A JobManager leads; for HF_SOURCE_OBSERVED: the JobManager responded to the latest poll. */
     bool is_led;
-    /* The operator runs the cluster, and its last leader has shut down as in a suspension; or its YARN
-     * application has ended. */
+    /* Its workload is suspended; or the operator runs the cluster, its last leader has shut down in order,
+     * and the next one is not overdue; or its YARN application has ended. */
     bool is_stopped;
+    enum hf_workload workload;
     /* Of a cluster without a leader; otherwise HF_YARN_UNKNOWN. */
     enum hf_yarn_state yarn;
     /* That application has ended in the last HF_RUNS_FAILURE_MS, and was not submitted again. */
@@ -84,6 +85,9 @@ void hf_job_cluster_init(struct hf_job_cluster *out, struct hf_service *service,
 /* Moves `id` to the cluster's next job, in ascending order; "" begins. False: there is none. */
 bool hf_job_cluster_next(const struct hf_job_cluster *cluster, char id[HF_JOB_ID_SIZE]);
 bool hf_job_cluster_has(const struct hf_job_cluster *cluster, const char *id);
+
+/* Why a cluster that is not on YARN is stopped. A static sentence without a full stop. */
+const char *hf_job_cluster_stop_reason(const struct hf_job_cluster *cluster);
 
 enum hf_job_status hf_job_status_get(const struct hf_job_cluster *cluster, const char *id);
 /* Whether the job is unfinished and no JobManager leads its cluster. It may have

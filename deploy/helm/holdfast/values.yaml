@@ -75,7 +75,8 @@ door:
 # Allow the daemon to start without TLS or without an access file.
 allowUnprotected: false
 
-# Scans for orphaned HA metadata of Flink clusters that are not on Holdfast (docs/concepts/orphans.md).
+# Scans for orphaned HA metadata of Flink clusters that are not on Holdfast (docs/concepts/orphans.md). The scans also
+# let the alerts tell a suspended job from a failed upgrade or eviction.
 orphans:
   enabled: false
   # The namespaces to scan. The chart creates a Role in each. If empty, all namespaces are scanned through a ClusterRole, which
