@@ -270,6 +270,12 @@ static json_t *service_recovery(struct hf_service *service, const char *cluster_
     return hf_checker_recovery(hf_daemon_of(service)->checker, cluster_path, job);
 }
 
+static enum hf_run_status service_job_end(struct hf_service *service, const char *cluster_path,
+                                          const char *job)
+{
+    return hf_checker_job_end(hf_daemon_of(service)->checker, cluster_path, job);
+}
+
 static json_t *service_verify_jobs(struct hf_service *service, const struct hf_verify_query *query)
 {
     return hf_checker_jobs(hf_daemon_of(service)->checker, query);
@@ -342,6 +348,7 @@ const struct hf_service_ops hf_daemon_service_ops = {
     .gc_ask = service_gc_ask,
     .usage = service_usage,
     .recovery = service_recovery,
+    .job_end = service_job_end,
     .verify_jobs = service_verify_jobs,
     .verify = service_verify,
     .recover = service_recover,

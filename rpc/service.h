@@ -16,6 +16,7 @@
 #include "store/clusters.h"
 #include "store/journal.h"
 #include "store/quota.h"
+#include "store/runs.h"
 
 struct hf_access;
 struct hf_admission_query;
@@ -226,6 +227,10 @@ struct hf_service_ops {
     /* New reference: the result of the job's last restorability check, as "recovery" in
      * docs/reference/http-api.md. NULL: there is none. */
     json_t *(*recovery)(struct hf_service *service, const char *cluster_path, const char *job);
+    /* What that check has found in the job result store of a job in server mode. HF_RUN_OPEN: nothing.
+     * May be NULL. */
+    enum hf_run_status (*job_end)(struct hf_service *service, const char *cluster_path,
+                                  const char *job);
     /* New references: the responses to GET /v1/verify/jobs and to POST /v1/verify. */
     json_t *(*verify_jobs)(struct hf_service *service, const struct hf_verify_query *query);
     json_t *(*verify)(struct hf_service *service, const struct hf_verify_query *query);

@@ -2,6 +2,9 @@
 
 #include "base/memory.h"
 #include "daemon/tasks/cluster_rules.h"
+#include "maintenance/sources/job_result.h"
+
+#include <string.h>
 
 enum { OPEN_STORAGES_MAX = 2 }; /* that a slot keeps between attempts */
 
@@ -39,6 +42,9 @@ void hf_check_order_wire(struct hf_wire *w, struct hf_check_order *order)
     }
     history_wire(w, order->history);
     HF_WIRE(w, order->known_at);
+    HF_WIRE(w, order->absence);
+    hf_wire_borrowed(w, &order->graph_uri);
+    HF_WIRE_CHARS(w, order->cluster_id);
     HF_WIRE_CHARS(w, order->payload.blob);
     HF_WIRE(w, order->payload.digest);
     hf_wire_bytes(w, &order->graph);
@@ -53,8 +59,9 @@ static void checkpoint_wire(struct hf_wire *w, struct hf_job_checkpoint *checkpo
 }
 
 void hf_check_result_wire(struct hf_wire *w, struct hf_job_history *history,
-                          struct hf_job_verdict *verdict)
+                          struct hf_job_verdict *verdict, enum hf_run_status *end)
 {
+    HF_WIRE(w, *end);
     history_wire(w, history);
     HF_WIRE(w, verdict->verdict);
     HF_WIRE(w, verdict->is_suspected);
@@ -80,6 +87,21 @@ static void graph_take(const struct hf_check_order *order, struct hf_job_recover
                      order->graph_error.text);
 }
 
+static enum hf_run_status end_read(struct hf_files_by_uri *places,
+                                   const struct hf_check_order *order)
+{
+    const struct hf_job_recovery *r = &order->job->recovery;
+    const struct hf_job_pointers job = {order->cluster_id, r->job, order->graph_uri, r->handle_uri,
+                                        order->absence != HF_ABSENCE_OF_LEADER};
+    const char *word = order->absence != HF_ABSENCE_NONE ? hf_job_result_read(places, &job) : NULL;
+
+    for (enum hf_run_status end = HF_RUN_FINISHED; word != NULL && end <= HF_RUN_UNKNOWN; end++) {
+        if (strcmp(word, hf_job_result_name(end)) == 0)
+            return end;
+    }
+    return HF_RUN_OPEN;
+}
+
 static void check_run(struct hf_slot *slot, struct hf_wire *request, struct hf_wire *result)
 {
     struct hf_running_job job = {0};
@@ -97,9 +119,13 @@ static void check_run(struct hf_slot *slot, struct hf_wire *request, struct hf_w
         if (order.payload.blob[0] != '\0' && job.recovery.obstacle.status == HF_OK)
             graph_take(&order, &job.recovery);
         hf_confinement_set(&confinement);
-        hf_running_job_verify(places, &job, order.known_at, &history, &verdict);
+        enum hf_run_status end = end_read(places, &order);
+        if (end == HF_RUN_OPEN)
+            hf_running_job_verify(places, &job, order.known_at, &history, &verdict);
+        else
+            hf_job_verdict_set(&verdict, HF_NOT_CHECKED, "the job has ended");
         hf_confinement_set(NULL);
-        hf_check_result_wire(result, &history, &verdict);
+        hf_check_result_wire(result, &history, &verdict, &end);
         if (places->count > OPEN_STORAGES_MAX)
             hf_files_by_uri_release(places);
     }

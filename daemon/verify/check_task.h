@@ -1,11 +1,11 @@
 /* daemon/verify/check_task.h: one attempt to verify a job, in the task process. The request is a struct
- * hf_check_order and the cluster's rules. The result is the history and the verdict. */
+ * hf_check_order and the cluster's rules. The result is the history, the verdict and how the job has
+ * ended. */
 #ifndef HF_DAEMON_VERIFY_CHECK_TASK_H
 #define HF_DAEMON_VERIFY_CHECK_TASK_H
 
 #include "daemon/tasks/kind.h"
-#include "maintenance/verify/running_job.h"
-#include "store/catalog.h"
+#include "daemon/verify/stored_jobs.h"
 
 enum {
     HF_VERIFY_SLOTS = 16,
@@ -19,6 +19,10 @@ struct hf_check_order {
     struct hf_running_job *job;
     struct hf_job_history *history;
     uint64_t known_at;
+    /* For the job result store. The job may lack `graph_uri`, so that its graph is not verified. */
+    enum hf_job_absence absence;
+    const char *graph_uri;
+    char cluster_id[HF_NAME_MAX + 1];
     /* The job graph in the metadata store, and the outcome of reading it. */
     struct hf_payload_info payload;
     struct hf_bytes graph;
@@ -27,6 +31,6 @@ struct hf_check_order {
 
 void hf_check_order_wire(struct hf_wire *w, struct hf_check_order *order);
 void hf_check_result_wire(struct hf_wire *w, struct hf_job_history *history,
-                          struct hf_job_verdict *verdict);
+                          struct hf_job_verdict *verdict, enum hf_run_status *end);
 
 #endif

@@ -82,7 +82,7 @@ static uint64_t lag_of(const struct hf_checker *c, const struct hf_listed_job *j
 
 /* Takes over the verdict, and returns when the job is due next. */
 static uint64_t verdict_take(struct hf_checker *c, const struct hf_attempt *check,
-                             struct hf_job_verdict *verdict)
+                             struct hf_job_verdict *verdict, enum hf_run_status end)
 {
     struct hf_checked_job *job = job_of(check);
     struct hf_listed_job *listed = &job->entry.listed;
@@ -102,12 +102,16 @@ static uint64_t verdict_take(struct hf_checker *c, const struct hf_attempt *chec
     job->checked_ms = check->started_ms;
     job->attempts = 0;
     c->checks_total++;
+    job->end = end;
+    if (end != HF_RUN_OPEN)
+        hf_checker_resolve(c, job, "the job has ended");
     hf_checker_alert(c, job);
     hf_checker_record_save(c);
     /* The next listing then shows what has changed during the check as news. */
     if (listed->graph_revision != check->graph_revision)
         listed->graph_revision = 0;
     listed->after_newest = check->after_newest;
+    listed->absence = check->absence;
     return hf_checker_next_due(c, job);
 }
 
@@ -117,20 +121,21 @@ static void check_done(struct hf_run *run, struct hf_wire *result, const struct 
     struct hf_attempt *check = &c->checks[run->slot];
     struct hf_checked_job *job = job_of(check);
     struct hf_job_verdict verdict = {0};
+    enum hf_run_status end = HF_RUN_OPEN;
     uint64_t due_at = 0;
 
     if (job != NULL && result != NULL)
-        hf_check_result_wire(result, &job->history, &verdict);
+        hf_check_result_wire(result, &job->history, &verdict, &end);
     if (job != NULL && result != NULL && hf_wire_is_good(result)) {
         job->entry.task.failures = 0;
-        due_at = verdict_take(c, check, &verdict);
+        due_at = verdict_take(c, check, &verdict, end);
     } else if (job != NULL) {
         due_at = hf_clock_now_ms() + hf_task_fail(&job->entry.task);
         hf_job_verdict_release(&verdict);
         hf_job_verdict_set(&verdict, HF_NOT_CHECKED, "%s",
                            failure != NULL ? failure->text : "out of memory");
         if (run->is_culprit || job->entry.task.failures >= FAILURES_MAX)
-            due_at = verdict_take(c, check, &verdict);
+            due_at = verdict_take(c, check, &verdict, HF_RUN_OPEN);
     }
     hf_job_verdict_release(&verdict);
     check_end(check, due_at);
@@ -186,12 +191,17 @@ static void order_send(struct hf_attempt *check, struct hf_stored_job *source)
     struct hf_check_order order = {.job = &source->job,
                                    .history = &job->history,
                                    .known_at = started_at > lag ? started_at - lag : 0,
+                                   .absence = source->absence,
+                                   .graph_uri = source->job.recovery.graph_uri,
                                    .payload = check->payload,
                                    .graph = hf_buf_bytes(&check->graph.data),
                                    .graph_error = check->graph.error};
+    char ns[HF_NAME_MAX + 1];
 
-    /* The daemon cannot see the job results of stock Flink, which deletes the job graph last. The
-     * restore path in that graph may be long gone. */
+    if (!hf_cluster_ref_names(job->entry.listed.cluster, ns, order.cluster_id, sizeof ns))
+        order.cluster_id[0] = '\0';
+    /* Stock Flink deletes the job graph last, and its result store may be unknown. The restore path
+     * in that graph may be long gone. */
     if (source->kind == HF_SOURCE_ZOOKEEPER && source->job.count == 0 && job->had_checkpoints &&
         job->entry.listed.graph_revision == source->graph_revision) {
         source->job.recovery.graph_uri = NULL;
@@ -202,6 +212,7 @@ static void order_send(struct hf_attempt *check, struct hf_stored_job *source)
     }
     refusal_apply(c, job, source);
     check->graph_revision = source->graph_revision;
+    check->absence = source->absence;
     check->after_newest = hf_stored_job_after_newest(source);
     hf_check_order_wire(&request, &order);
     hf_cluster_rules_write(&request, c->service->access, job->entry.listed.cluster);

@@ -17,6 +17,8 @@ struct hf_checker *hf_checker_new(struct hf_runner *runner, struct hf_service *s
 
 /* The functions behind the routes; see hf_service_ops in rpc/service.h. */
 json_t *hf_checker_recovery(const struct hf_checker *c, const char *cluster_path, const char *id);
+enum hf_run_status hf_checker_job_end(const struct hf_checker *c, const char *cluster_path,
+                                      const char *id);
 json_t *hf_checker_jobs(const struct hf_checker *c, const struct hf_verify_query *query);
 json_t *hf_checker_request(struct hf_checker *c, const struct hf_verify_query *query);
 /* The job is not restorable from now on, until it stores a checkpoint or is submitted again. */

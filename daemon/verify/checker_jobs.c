@@ -83,8 +83,10 @@ static bool is_news(const struct hf_checked_job *job, const struct hf_listed_job
     const struct hf_listed_job *before = &job->entry.listed;
 
     return before->kind != now->kind || before->graph_revision != now->graph_revision ||
+           (before->absence != now->absence &&
+            (now->absence != HF_ABSENCE_NONE || job->end != HF_RUN_OPEN)) ||
            (before->after_newest != now->after_newest &&
-            (job->is_alerting || before->after_newest == 0));
+            (job->is_alerting || before->after_newest == 0 || job->end != HF_RUN_OPEN));
 }
 
 /* ---------------------------------------------------------------------------- the table */
@@ -129,6 +131,8 @@ static void job_update(struct hf_job_table *table, struct hf_tabled_job *entry,
     } else if (job->attempts == 0 && is_periodic && job->checked_ms != 0 && is_news(job, listed)) {
         entry->task.due_at = min_of(entry->task.due_at, job->checked_at + NEWS_MS);
     }
+    if (is_news(job, listed))
+        job->end = HF_RUN_OPEN;
     if (entry->listed.graph_revision != listed->graph_revision)
         job->had_checkpoints = false;
     job->had_checkpoints = job->had_checkpoints || listed->after_newest != 0;

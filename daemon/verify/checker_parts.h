@@ -29,6 +29,8 @@ struct hf_checked_job {
     struct hf_job_history history;
     /* The last result. Its check began at checked_ms; 0: there is no result. */
     struct hf_job_verdict result;
+    /* From Flink's job result store, until the job changes. HF_RUN_OPEN: the job has no result. */
+    enum hf_run_status end;
     uint64_t checked_ms;
     uint64_t checked_at; /* without a result, when the job was first listed */
     char *failure;       /* the reason of the alert, or NULL */
@@ -48,6 +50,7 @@ struct hf_attempt {
     /* Of the HA metadata that was sent. */
     uint64_t graph_revision;
     uint64_t after_newest;
+    enum hf_job_absence absence;
 };
 
 struct hf_checker {

@@ -112,10 +112,19 @@ json_t *hf_checker_recovery(const struct hf_checker *c, const char *cluster_path
         (struct hf_checked_job *)hf_job_table_find(&c->table, cluster_path, id);
 
     /* Without periodic checks, a requested result would soon misrepresent the job's health. */
-    return job != NULL && c->config->verify_interval != 0 &&
+    return job != NULL && c->config->verify_interval != 0 && job->end == HF_RUN_OPEN &&
                    (job->checked_ms != 0 || hf_checker_is_stale(c, job))
                ? recovery_json(c, job)
                : NULL;
+}
+
+enum hf_run_status hf_checker_job_end(const struct hf_checker *c, const char *cluster_path,
+                                      const char *id)
+{
+    const struct hf_checked_job *job =
+        (struct hf_checked_job *)hf_job_table_find(&c->table, cluster_path, id);
+
+    return job != NULL && !hf_checker_is_stale(c, job) ? job->end : HF_RUN_OPEN;
 }
 
 static json_t *job_json(const struct hf_checker *c, const struct hf_checked_job *job)
@@ -148,7 +157,8 @@ json_t *hf_checker_jobs(const struct hf_checker *c, const struct hf_verify_query
     bool has_more = false;
 
     for (size_t i = page_start(c, query->after); i < c->table.count && !has_more; i++) {
-        if (!hf_checker_is_selected(hf_checker_job(c, i), query))
+        if (!hf_checker_is_selected(hf_checker_job(c, i), query) ||
+            hf_checker_job(c, i)->end != HF_RUN_OPEN)
             continue;
         has_more = last != NULL && json_array_size(list) >= query->limit;
         if (!has_more) {
@@ -178,7 +188,7 @@ void hf_checker_metrics(const struct hf_checker *c, const char *clusters, struct
                    "series.");
     for (size_t i = 0; i < c->table.count; i++) {
         const struct hf_checked_job *job = hf_checker_job(c, i);
-        if (!hf_clusters_fit_path(clusters, job->entry.listed.cluster))
+        if (!hf_clusters_fit_path(clusters, job->entry.listed.cluster) || job->end != HF_RUN_OPEN)
             continue;
         counts[verdict_of(c, job)]++;
         overdue += c->config->verify_interval != 0 && age_of(job) > hf_checker_interval_ms(c);

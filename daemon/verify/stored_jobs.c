@@ -18,6 +18,7 @@
 #include "loop/background.h"
 #include "maintenance/roots/checkpoint_object.h"
 #include "maintenance/verify/stock_flink.h"
+#include "rpc/jobs/zookeeper_jobs.h"
 #include "rpc/patterns.h"
 #include "store/clusters.h"
 #include "store/observed.h"
@@ -234,6 +235,18 @@ static bool tree_read(struct hf_keyspace ks, const char *base, struct hf_stored_
     return out->graph_revision != 0 || job->count > 0 || job->recovery.obstacle.status != HF_OK;
 }
 
+static enum hf_job_absence tree_absence(struct hf_keyspace ks, const struct hf_config *config,
+                                        const char *name, const char *id)
+{
+    char address[HF_HANDLE_ADDRESS_MAX];
+
+    if (!hf_zookeeper_leader(ks, config, name, address, sizeof address))
+        return HF_ABSENCE_OF_LEADER;
+    return hf_zookeeper_job_has(ks, config, name, id, HF_FLINK_JOB_ADDRESS)
+               ? HF_ABSENCE_NONE
+               : HF_ABSENCE_OF_JOBMASTER;
+}
+
 /* The clusters of the tree count as clusters of the namespace "default". */
 static bool tree_base(const struct hf_config *config, const char *cluster, char out[PATH_SIZE])
 {
@@ -291,8 +304,11 @@ bool hf_stored_job_read(struct hf_keyspace ks, const struct hf_config *config, c
     bool is_led = hf_leader_get(ks, cluster, &leader);
     if (is_led && !has_ended && catalog_read(ks, &ref, out))
         return true;
-    if (tree_base(config, cluster, base) && tree_read(ks, base, out))
+    if (tree_base(config, cluster, base) && tree_read(ks, base, out)) {
+        out->absence = tree_absence(ks, config,
+                                    base + hf_path_size(config->orphans_zookeeper_root, 0) + 1, id);
         return true;
+    }
     return !has_ended && (catalog_read(ks, &ref, out) || observed_read(ks, &ref, false, out));
 }
 
@@ -518,6 +534,7 @@ void hf_stored_jobs_list(struct hf_keyspace ks, const struct hf_config *config,
             continue;
         }
         job.kind = source.kind;
+        job.absence = source.absence;
         job.graph_revision = source.graph_revision;
         job.after_newest = hf_stored_job_after_newest(&source);
         job.storage = hf_stored_job_storage(&source);

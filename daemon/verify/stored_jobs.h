@@ -6,8 +6,12 @@
 #include "maintenance/verify/running_job.h"
 #include "rpc/jobs/job_view.h"
 
+/* In server mode, only Flink's job result store shows whether a job without a JobMaster has ended. */
+enum hf_job_absence { HF_ABSENCE_NONE, HF_ABSENCE_OF_JOBMASTER, HF_ABSENCE_OF_LEADER };
+
 struct hf_stored_job {
     enum hf_job_source kind;
+    enum hf_job_absence absence;
     struct hf_running_job job;
     /* The job graph in the metadata store, whose bytes the caller reads. blob is "": none. */
     struct hf_payload_info graph;
@@ -38,6 +42,7 @@ struct hf_listed_job {
     char *cluster; /* path */
     char id[HF_JOB_ID_SIZE];
     enum hf_job_source kind;
+    enum hf_job_absence absence;
     uint64_t graph_revision;
     uint64_t after_newest; /* see hf_stored_job_after_newest */
     uint64_t storage;      /* equal for jobs in one bucket or below one mount point */

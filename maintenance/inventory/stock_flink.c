@@ -9,6 +9,7 @@
 #include "maintenance/orphans/archive.h"
 #include "maintenance/sources/ha_roots.h"
 #include "maintenance/sources/job_graph.h"
+#include "maintenance/sources/job_result.h"
 #include "maintenance/verify/stock_flink.h"
 
 struct source {
@@ -61,17 +62,7 @@ static bool is_led(const struct hf_evidence *e)
 
 const char *hf_inventory_job_result(const struct hf_evidence *e, const char *job)
 {
-    static const char *const words[][2] = {{"SUCCEEDED", "finished"},
-                                           {"FINISHED", "finished"},
-                                           {"CANCELED", "canceled"},
-                                           {"FAILED", "failed"}};
-    const struct hf_ev_result *result = hf_evidence_job_result(e, job, !is_led(e));
-
-    for (size_t i = 0; result != NULL && i < HF_COUNT_OF(words); i++) {
-        if (strcmp(result->status, words[i][0]) == 0)
-            return words[i][1];
-    }
-    return result != NULL ? "unknown" : NULL;
+    return hf_job_result_of_evidence(e, job, is_led(e));
 }
 
 /* Why the evidence may lack pointers. NULL: it has all of them. */

@@ -157,7 +157,8 @@ static enum hf_status result_visit(void *arg, const struct hf_gc_entry *entry)
     struct hf_ev_result row = {.application = r->application, .job = job};
 
     if (entry->kind != HF_GC_FILE ||
-        !result_name(slash != NULL ? slash + 1 : entry->path, job, &row.dirty))
+        !result_name(slash != NULL ? slash + 1 : entry->path, job, &row.dirty) ||
+        (r->reader->only_job != NULL && strcmp(job, r->reader->only_job) != 0))
         return HF_OK;
     if (hf_gc_path(uri, &err, "%s/%s", r->uri, entry->path) != HF_OK) {
         hf_evidence_fail(r->evidence, HF_EV_DOMAIN_RESULTS, r->uri, "%s", err.text);
@@ -216,7 +217,7 @@ static void files_results(void *arg, struct hf_evidence *evidence)
         hf_files_by_uri_find(reader->places, storage, &files, path, &err) != HF_OK ||
         files->ops->stat(files, path, &entry, &err) != HF_OK)
         return; /* the storage folder is not known or not reachable here */
-    for (size_t i = 0; i < HF_COUNT_OF(stores); i++) {
+    for (size_t i = 0; i < (reader->only_job != NULL ? 1 : HF_COUNT_OF(stores)); i++) {
         struct results r = {.reader = reader, .evidence = evidence, .application = i == 1};
         int n = snprintf(r.uri, sizeof r.uri, "%s/%s/%s", storage, stores[i], evidence->cluster.id);
         enum hf_status status =

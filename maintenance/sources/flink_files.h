@@ -16,6 +16,8 @@ struct hf_flink_files_reader {
     /* Read every checkpoint, not only the newest one. Exports and repairs need that. False
      * after init. */
     bool reads_all;
+    /* Read only the results of this job. NULL after init: all results. */
+    const char *only_job;
     /* Texts of the row that was filled last. The next one overwrites them, so an observer
      * copies the row at once. */
     char external[HF_EVIDENCE_TEXT_MAX];

@@ -252,10 +252,24 @@ static enum hf_job_status observed_status(const struct hf_job_cluster *c, const 
     return c->is_stopped ? HF_STATUS_STOPPED : HF_STATUS_UNKNOWN;
 }
 
+enum hf_run_status hf_job_stored_result(const struct hf_job_cluster *c, const char *id)
+{
+    const struct hf_service_ops *ops = c->service->ops;
+    const enum hf_run_status end = c->source == HF_SOURCE_ZOOKEEPER && ops->job_end != NULL
+                                       ? ops->job_end(c->service, c->ref.path, id)
+                                       : HF_RUN_OPEN;
+
+    /* The job may have been started again since the result was read. */
+    return end != HF_RUN_OPEN && c->is_led && has_znode(c, id, HF_FLINK_JOB_ADDRESS) ? HF_RUN_OPEN
+                                                                                     : end;
+}
+
 /* Without a job graph, the address of its JobMaster shows that a job runs. In YARN's per-job mode, the
  * next attempt also recovers its checkpoints. */
 static enum hf_job_state znode_state(const struct hf_job_cluster *c, const char *id)
 {
+    if (hf_job_stored_result(c, id) != HF_RUN_OPEN)
+        return HF_JOB_ENDING;
     return has_znode(c, id, HF_FLINK_JOB_GRAPH) ||
                    (c->is_led && has_znode(c, id, HF_FLINK_JOB_ADDRESS)) ||
                    (hf_yarn_is_cluster(c->name) && has_znode(c, id, HF_FLINK_CHECKPOINTS))
@@ -300,6 +314,11 @@ bool hf_job_lacks_leader(const struct hf_job_cluster *c, const char *id, enum hf
 
     if (status == HF_STATUS_NO_LEADER || status == HF_STATUS_STOPPED)
         return true;
+    /* No other alert reports such an end, because the record of the run is still open. */
+    if (status == HF_STATUS_ENDING && !c->is_led) {
+        const enum hf_run_status end = hf_job_stored_result(c, id);
+        return end == HF_RUN_FAILED || end == HF_RUN_UNKNOWN;
+    }
     if (c->is_led || status != HF_STATUS_NO_GRAPH)
         return !c->is_led && status == HF_STATUS_QUARANTINED;
     return c->source == HF_SOURCE_PLUGIN
@@ -389,6 +408,8 @@ static void health_of_status(struct hf_job_view *view)
     if (view->result == HF_RUN_FAILED &&
         hf_runs_notice_is(c->ks, c->ref.path, view->id, HF_NOTICE_FAILED, wall_ms(c)))
         status = HF_STATUS_FAILED;
+    else if (status == HF_STATUS_ENDING && hf_job_lacks_leader(c, view->id, status))
+        status = view->result == HF_RUN_FAILED ? HF_STATUS_FAILED : HF_STATUS_NO_LEADER;
     else if (status == HF_STATUS_NO_GRAPH && hf_job_lacks_leader(c, view->id, status))
         status = c->is_stopped ? HF_STATUS_STOPPED : HF_STATUS_NO_LEADER;
     switch (status) {
@@ -511,6 +532,8 @@ void hf_job_view_init(struct hf_job_view *out, const struct hf_job_cluster *c, c
             !hf_runs_checkpoint_is_deleted(&run))
             out->retained_checkpoint = run.checkpoint.id;
     }
+    if (out->status == HF_STATUS_ENDING && out->result == HF_RUN_OPEN)
+        out->result = hf_job_stored_result(c, id);
     hf_text_copy(out->id, sizeof out->id, id);
     out->is_name_unread = !hf_job_name_get(c->service, c->ks, c->ref.path, id, out->name);
     if (ops->recovery != NULL)

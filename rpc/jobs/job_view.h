@@ -90,8 +90,11 @@ bool hf_job_cluster_has(const struct hf_job_cluster *cluster, const char *id);
 const char *hf_job_cluster_stop_reason(const struct hf_job_cluster *cluster);
 
 enum hf_job_status hf_job_status_get(const struct hf_job_cluster *cluster, const char *id);
-/* Whether the job is unfinished and no JobManager leads its cluster. It may have
- * checkpoints but no graph. */
+/* How a job in server mode has ended according to Flink's job result store. HF_RUN_OPEN: no result is
+ * known. */
+enum hf_run_status hf_job_stored_result(const struct hf_job_cluster *cluster, const char *id);
+/* Whether the job is unfinished, or has a stored result that may be a failure, and no JobManager leads its
+ * cluster. It may have checkpoints but no graph. */
 bool hf_job_lacks_leader(const struct hf_job_cluster *cluster, const char *id,
                          enum hf_job_status status);
 /* The checkpoints that a running job is known to have triggered in vain since its last completed

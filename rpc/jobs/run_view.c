@@ -38,7 +38,8 @@ bool hf_run_job_exists(struct hf_service *service, struct hf_keyspace ks,
 
 static const char *open_status(const struct hf_job_cluster *cluster, const char *id)
 {
-    if (!job_exists(cluster, id))
+    /* A status such as "failed" promises the time of the end and the run's last snapshots. */
+    if (!job_exists(cluster, id) || hf_job_stored_result(cluster, id) != HF_RUN_OPEN)
         return "unknown";
     switch (hf_job_status_get(cluster, id)) {
     case HF_STATUS_RUNNING:

@@ -458,6 +458,31 @@ class StoppedClusters(Agreement):
             self.result(f"{JOB_A}_DIRTY", "SUCCEEDED")
             self.assertEqual(self.json("recover", "orders", *source)["outcome"], "not checked", self.explain("a stop takes a savepoint"))
 
+    def test_the_daemon_reads_the_result_of_a_job_in_server_mode(self):
+        def described():
+            verified = JOB_A in self.daemon_verdicts()
+            (job,), (run,) = self.json("jobs")["jobs"], self.daemon.get("/v1/runs")["runs"]
+            answer = self.json("recover", "orders")
+            self.assertEqual((job["state"], job["result"]), (answer["state"], answer.get("end", {}).get("status")), self.explain("jobs and recover"))
+            return job["state"], job["result"], job["health"], run["status"], verified
+
+        self.sandbox.reset({"verify.interval": "10min"}, door=True)
+        self.result(f"earlier-deployment/{JOB_A}", "FAILED")
+        self.clock.advance(wall=HOUR)
+        self.store_job(self.zookeeper, "orders", JOB_A, self.checkpoint(f"{self.cp1}/{JOB_A}", 5))
+        self.assertEqual(described(), ("no leader", None, "critical", "suspended", True))
+        for status, result, health in ("FAILED", "failed", "critical"), ("CANCELED", "canceled", "inactive"):
+            self.clock.advance(wall=MINUTE)
+            self.result(f"{JOB_A}_DIRTY", status)
+            self.assertEqual(described(), ("ending", result, health, "unknown", False))
+        self.zookeeper.scale("orders", 1)  # Flink retries the cleanup
+        self.zookeeper.put("orders", JOB_A, 5, None)
+        self.zookeeper.publish_rest_address("orders", "http://127.0.0.1:1")
+        self.clock.advance(wall=MINUTE)
+        self.assertEqual(described()[:2], ("ending", "canceled"))
+        self.zookeeper.publish_job_address("orders", JOB_A)  # the operator's next deployment does not read the result
+        self.assertEqual([(job["state"], job["result"]) for job in self.json("jobs")["jobs"]], [("running", None)])
+
     def test_a_job_without_a_job_graph_is_not_recovered(self):
         self.store_job(self.zookeeper, "orders", JOB_A, self.checkpoint(f"{self.cp1}/{JOB_A}", 5))
         self.assertIn(RECOVERS_OLD_JOB, self.prepare("recover", JOB_A, *self.zookeeper.options).output)

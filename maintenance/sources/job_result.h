@@ -1,0 +1,25 @@
+/* maintenance/sources/job_result.h: whether Flink's job result store shows that a job has ended, although
+ * Flink's own HA metadata still has the job. The answer is only reported, and never releases a file. */
+#ifndef HF_MAINTENANCE_SOURCES_JOB_RESULT_H
+#define HF_MAINTENANCE_SOURCES_JOB_RESULT_H
+
+#include "gc/orphans/evidence.h"
+#include "maintenance/storage/files_by_uri.h"
+
+/* "finished", "canceled", "failed" or "unknown", as in the record of a run. NULL: there is no result. */
+const char *hf_job_result_of_evidence(const struct hf_evidence *e, const char *job, bool is_led);
+
+struct hf_job_pointers {
+    const char *cluster_id;
+    const char *job;
+    /* The files of the job graph and of the newest checkpoint. Either may be NULL. */
+    const char *graph;
+    const char *checkpoint;
+    /* A JobManager leads the cluster. */
+    bool is_led;
+};
+
+/* The same from the storage. Blocks. NULL also if the result store cannot be read. */
+const char *hf_job_result_read(struct hf_files_by_uri *places, const struct hf_job_pointers *job);
+
+#endif
