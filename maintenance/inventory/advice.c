@@ -593,8 +593,7 @@ void hf_advise(struct hf_inventory *inventory, struct hf_inventory_job *job, con
     check_program(inventory->places, job, &out->lost_program);
     if (job->run != NULL && !job->history.runs)
         out->successor = hf_run_record_successor(&inventory->runs, job->run);
-    /* The daemon has records, and may read only the files of the job's own cluster. */
-    if (out->successor == NULL && !job->history.runs && inventory->gate == NULL)
+    if (out->successor == NULL && !job->history.runs)
         out->successor = hf_restore_paths_successor(inventory, job->history.job, out);
     if (json_array_size(recorded) == 0 && inventory->has_min_age &&
         json_array_size(job->restore_points) > 0)

@@ -2,6 +2,7 @@
 
 #include "backends/common/json_buf.h"
 #include "maintenance/inventory/daemon_jobs.h"
+#include "maintenance/inventory/daemon_roots.h"
 
 #include <stdio.h>
 
@@ -56,6 +57,28 @@ static enum hf_status visit_cluster(struct hf_inventory *inventory, struct hf_da
     return status == HF_NOT_FOUND ? HF_OK : status;
 }
 
+/* A job in any cluster of the ZooKeeper tree may continue the one that is sought (restore_paths.h). */
+static void add_tree_graphs(struct hf_inventory *inventory, const struct hf_daemon_api *api,
+                            const json_t *jobs)
+{
+    struct hf_roots roots = {0};
+    struct hf_error why = {0};
+    bool has_tree = false;
+
+    for (size_t i = 0; i < json_array_size(jobs); i++)
+        has_tree |= strcmp(hf_json_text(json_array_get(jobs, i), "ha"), "zookeeper") == 0;
+    if (has_tree && hf_daemon_roots_read(api, &roots, &why) != HF_OK)
+        inventory->warn("whether another job was restored from this job was not checked: %s",
+                        why.text);
+    for (size_t i = 0; i < roots.count; i++) {
+        const struct hf_root *root = &roots.at[i];
+        if (root->kind == HF_ROOT_HANDLE && !hf_root_has_checkpoint(root) &&
+            strcmp(root->source, "zookeeper") == 0)
+            hf_roots_add(&inventory->roots, root);
+    }
+    hf_roots_release(&roots);
+}
+
 enum hf_status hf_daemon_search(struct hf_job_search *search, const struct hf_daemon_api *api,
                                 const char *namespace_, struct hf_error *err)
 {
@@ -73,6 +96,7 @@ enum hf_status hf_daemon_search(struct hf_job_search *search, const struct hf_da
         if (hf_daemon_cluster_path(each, path))
             fill_name(&own, path, each);
     }
+    add_tree_graphs(search->inventory, api, jobs);
     json_auto_t *clusters = hf_job_search_select(search, jobs);
     json_object_foreach(clusters, name, each)
     {

@@ -3,6 +3,7 @@
 #include "backends/common/json_buf.h"
 #include "gc/paths.h"
 #include "maintenance/orphans/archive.h"
+#include "maintenance/roots/hidden_clusters.h"
 #include "maintenance/roots/locations.h"
 #include "maintenance/sources/job_graph.h"
 #include "maintenance/storage/concurrent.h"
@@ -21,7 +22,8 @@ struct reading {
 static bool is_other_graph(const struct reading *r, const struct hf_root *root)
 {
     return root->kind == HF_ROOT_HANDLE && !hf_root_has_checkpoint(root) && root->uri[0] != '\0' &&
-           strcmp(root->job, r->job) != 0 &&
+           root->job[0] != '\0' && strcmp(root->job, r->job) != 0 &&
+           !hf_cluster_is_alias(root->cluster) &&
            hf_json_text(hf_run_record_of(&r->inventory->runs, root->cluster, root->job, NULL),
                         "previous_job_id")[0] == '\0';
 }
@@ -44,6 +46,21 @@ static enum hf_status read_graph(void *arg, size_t index, struct hf_error *err)
         &inventory->restore_paths, root->uri,
         json_pack("{s:s, s:s}", "job_id", root->job, "restored_from", start.directory));
     return HF_OK;
+}
+
+/* In the daemon, a job graph is read with the `folder` rules of its cluster, which is one of the
+ * ZooKeeper tree. The graph of a hidden cluster counts as read, and has no restore path. */
+static void enter_clusters(const struct reading *r)
+{
+    struct hf_inventory *inventory = r->inventory;
+    char cluster[HF_RUN_CLUSTER_SIZE];
+
+    for (size_t i = 0; inventory->gate != NULL && i < inventory->roots.count; i++) {
+        const struct hf_root *root = &inventory->roots.at[i];
+        snprintf(cluster, sizeof cluster, "default/%s", root->cluster);
+        if (is_other_graph(r, root) && !hf_inventory_enters(inventory, cluster, NULL))
+            hf_storage_index_set(&inventory->restore_paths, root->uri, json_object());
+    }
 }
 
 /* Two jobs that were started from the same path do not continue each other. */
@@ -74,9 +91,11 @@ const json_t *hf_restore_paths_successor(struct hf_inventory *inventory, const c
     struct reading r = {inventory, job};
     struct hf_error ignored;
 
-    if (!is_own(hf_json_text(advice->selection.chosen, "path"), job, advice) ||
-        hf_concurrent_each_limited(inventory->roots.count, READS_MAX, read_graph, &r, &ignored) !=
-            HF_OK)
+    if (!is_own(hf_json_text(advice->selection.chosen, "path"), job, advice))
+        return NULL;
+    enter_clusters(&r);
+    if (hf_concurrent_each_limited(inventory->roots.count, READS_MAX, read_graph, &r, &ignored) !=
+        HF_OK)
         return NULL;
     for (size_t i = 0; i < inventory->roots.count; i++) {
         const struct hf_root *root = &inventory->roots.at[i];

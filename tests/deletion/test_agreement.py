@@ -507,6 +507,40 @@ class StoppedClusters(Agreement):
             self.checkpoint(f"{self.cp1}/{JOB_A}", 9)  # the other job is a clone
             self.assertEqual(advice(), (9, False, []))
 
+    def test_the_api_names_the_job_that_was_restored_from_the_checkpoint(self):
+        def successors():
+            answers = self.daemon.get(f"/v1/recover?name={JOB_A}"), self.json("recover", JOB_A), self.json("recover", JOB_A, "--holdfast", "--zookeeper", "daemon")
+            return [re.findall(r"holdfast recover (\w+)", " ".join(each["warnings"])) for each in answers]
+
+        for cluster, has_metadata in ("orders", True), ("next", True), ("team/next", False):
+            self.sandbox.reset(door=True)
+            claimed = self.checkpoint(f"{self.cp1}/{JOB_A}", 7)
+            if has_metadata:
+                self.store_job(self.zookeeper, "orders", JOB_A, claimed)
+            else:
+                job = PluginJob(self, "orders", JOB_A, self.cp1)
+                job.register(claimed)
+                job.cancel()
+            self.assertEqual(successors(), [[]] * 3)
+            self.store_job(self.zookeeper, cluster, JOB_B, self.checkpoint(f"{self.cp1}/{JOB_B}", 8), claims=claimed)
+            self.assertEqual(successors(), [[JOB_B]] * 3, self.explain(cluster))
+
+    def test_the_api_names_only_a_successor_that_the_client_may_see(self):
+        self.sandbox.reset(door=True)
+        claimed = self.checkpoint(f"{self.cp1}/{JOB_A}", 7)
+        self.store_job(self.zookeeper, "orders", JOB_A, claimed)
+        self.store_job(self.zookeeper, "next", JOB_B, self.checkpoint(f"{self.cp2}/{JOB_B}", 8), claims=claimed)
+        with open(f"{self.sandbox.work}/access", "w") as access:
+            access.write("ops admin * token ops-token-0123456789\nteam read-only default/orders token team-token-0123456789\n"
+                         f"folder default/orders {self.cp1}\n" + "".join(f"folder default/{name} {self.storage.ha_directory}/{name}\n" for name in ("orders", "next")))
+        self.addCleanup(setattr, self.daemon, "token", "")
+        self.daemon.token = "ops-token-0123456789"
+        self.sandbox.restart_daemon({"security.access-file": access.name})
+        for user, is_named in ("ops", True), ("team", False):
+            self.daemon.token = f"{user}-token-0123456789"
+            answer = self.daemon.get(f"/v1/recover?name={JOB_A}")
+            self.assertEqual((answer["outcome"], JOB_B in json.dumps(answer)), ("found", is_named), answer)
+
     def test_no_plan_shows_the_job_as_running(self):
         def states():
             return [each["state"] for scope in (["orders"], ["orders", "--folder", self.cp1], ["--folder", self.cp1, "--holdfast"])
