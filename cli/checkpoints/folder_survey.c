@@ -21,7 +21,11 @@ static struct hf_survey_known_job *known_jobs(json_t *jobs, json_t *runs, size_t
     for (size_t i = 0; i < *out_count; i++) {
         bool is_run = i >= job_count;
         json_t *job = is_run ? json_array_get(runs, i - job_count) : json_array_get(jobs, i);
-        json_object_set_new(job, "full_name", json_string(hf_cli_cluster_cell(job, cluster)));
+        /* As in the roots, a cluster of the ZooKeeper tree has no namespace. */
+        const bool is_in_tree = !is_run && strcmp(hf_cli_text(job, "ha", ""), "zookeeper") == 0;
+        json_object_set_new(job, "full_name",
+                            json_string(is_in_tree ? hf_cli_text(job, "cluster", "")
+                                                   : hf_cli_cluster_cell(job, cluster)));
         known[i] =
             (struct hf_survey_known_job){.job = hf_cli_text(job, is_run ? "job_id" : "id", ""),
                                          .cluster = hf_cli_text(job, "full_name", ""),

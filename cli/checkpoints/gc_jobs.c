@@ -28,6 +28,7 @@ struct job {
     char id[33];
     bool is_known;     /* by the daemon, as a job of the cluster */
     bool is_suspended; /* known, and `holdfast jobs` does not show it as running */
+    bool is_ending;
 };
 
 /* The folders that were found, and the list that is made of them. */
@@ -81,6 +82,7 @@ static bool is_known(struct jobs *jobs, struct job *job)
     if (hf_cli_get_at(jobs->cli, &answer, &ignored, "%s/jobs/%s", path, job->id) != HF_OK)
         return false;
     job->is_suspended = strcmp(hf_cli_job_state(answer, jobs->is_led), "running") != 0;
+    job->is_ending = strcmp(hf_cli_job_state(answer, jobs->is_led), "ending") == 0;
     return true;
 }
 
@@ -129,10 +131,24 @@ static struct hf_gc_target *find_one(struct jobs *jobs, const struct job *job, s
     return hf_gc_find(jobs->cli, &scope, &jobs->evidence, err);
 }
 
+static const char *state_of(const struct jobs *jobs, const struct job *job, enum hf_gc_state state)
+{
+    static const char *const states[] = {"unknown", "running", "ended"};
+    char name[HF_CLI_CELL_SIZE];
+
+    if (!job->is_known && jobs->cluster != NULL) {
+        hf_cli_cluster_name(jobs->cli, jobs->cluster, name);
+        return hf_roots_job_is_deleted(&jobs->evidence.roots, name, job->id) ? "deleted"
+                                                                             : "not listed";
+    }
+    if (job->is_suspended && state == HF_GC_RUNNING)
+        return job->is_ending ? "ending" : "suspended";
+    return states[state];
+}
+
 /* A job is tried again if the roots list a checkpoint that has been deleted. */
 static void judge_job(struct jobs *jobs, struct job *job)
 {
-    static const char *const states[] = {"unknown", "running", "ended"};
     struct hf_gc_planning p = {.target = NULL};
     struct hf_error err = {0};
     char text[2 * HF_ERROR_TEXT_MAX];
@@ -149,11 +165,8 @@ static void judge_job(struct jobs *jobs, struct job *job)
     }
     if (status == HF_OK && p.target->rival_id != 0)
         hf_cli_warn_of_order(p.target->uri, p.marks.newest, p.target->rival_id);
-    const char *state = p.target == NULL                          ? "-"
-                        : !job->is_known && jobs->cluster != NULL ? "not listed"
-                        : job->is_suspended && p.target->sweep.settings.state == HF_GC_RUNNING
-                            ? "suspended"
-                            : states[p.target->sweep.settings.state];
+    const char *state =
+        p.target != NULL ? state_of(jobs, job, p.target->sweep.settings.state) : "-";
     /* A later search replaces the extent. */
     if (jobs->extent.left_out[0] == '\0' && hf_gc_evidence_extent(&jobs->evidence)->root[0] != '\0')
         jobs->extent = *hf_gc_evidence_extent(&jobs->evidence);

@@ -283,36 +283,6 @@ static enum hf_status explain_absence(const struct search *s, struct hf_error *e
                         s->is.similar, has_similar ? "?)" : "");
 }
 
-/* The record of a deleted job has no end. Not every token may list the trash. */
-static void note_deletion(const struct search *s, json_t *answer)
-{
-    const struct hf_daemon_api api = hf_cli_daemon_api(s->visitor.cli);
-    char cluster[HF_RUN_CLUSTER_SIZE];
-    char access[HF_CLI_ACCESS_SIZE];
-    json_auto_t *trash = NULL;
-    const json_t *last = NULL;
-    struct hf_error ignored;
-
-    if (!s->has_searched_daemon || strcmp(hf_json_text(answer, "state"), "state unknown") != 0 ||
-        hf_daemon_get_list(&api, "trash", NULL, &trash, &ignored) != HF_OK)
-        return;
-    for (size_t i = 0; i < json_array_size(trash); i++) {
-        const json_t *entry = json_array_get(trash, i);
-        if (strcmp(hf_json_text(entry, "kind"), "job") == 0 &&
-            strcmp(hf_json_text(entry, "job"), hf_json_text(answer, "id")) == 0 &&
-            strcmp(hf_run_record_cluster(entry, cluster), hf_json_text(answer, "cluster")) == 0 &&
-            hf_json_int(entry, "deleted_ms") > hf_json_int(last, "deleted_ms"))
-            last = entry;
-    }
-    if (last != NULL)
-        json_array_append_new(
-            json_object_get(answer, "notes"),
-            json_sprintf("the job was deleted, and its HA metadata is in the daemon's trash. To "
-                         "restore the HA metadata, run `holdfast undo %s%s`",
-                         hf_json_text(last, "id"),
-                         hf_cli_access_text(s->visitor.cli, HF_ACCESS_DAEMON, access)));
-}
-
 static enum hf_status run_search(struct search *s, struct hf_restore_result *out,
                                  struct hf_error *err)
 {
@@ -355,7 +325,11 @@ enum hf_status hf_restore_search(struct hf_cli *cli, struct hf_restore_access *a
                                 ? run_search(&s, out, err)
                                 : hf_error_set(err, HF_INVALID, "the job's name is empty");
     if (status == HF_OK) {
-        note_deletion(&s, out->answer);
+        const struct hf_daemon_api api = hf_cli_daemon_api(cli);
+        char options[HF_CLI_ACCESS_SIZE];
+        if (s.has_searched_daemon)
+            hf_daemon_note_deletion(&api, hf_cli_access_text(cli, HF_ACCESS_DAEMON, options),
+                                    out->answer);
         out->status = s.is.runs[0]->advice.status;
         out->put_back = json_incref(s.is.runs[0]->advice.put_back);
     }

@@ -287,6 +287,7 @@ static enum hf_status find(struct search *s, json_t **out, struct hf_error *err)
                             s->is.cluster != NULL ? " in cluster " : "", request->cluster);
     if (*out == NULL)
         return status;
+    hf_daemon_note_deletion(&s->api, "", *out);
     hf_answer_add_commands(
         *out, &(struct hf_command_context){.add_recover_options = add_options, .arg = request});
     return HF_OK;

@@ -32,6 +32,7 @@ static bool job_wire(struct hf_wire *w, struct hf_survey_known_job *job)
     }
     HF_WIRE(w, job->ended_ms);
     HF_WIRE(w, job->has_ended);
+    HF_WIRE(w, job->is_ending);
     HF_WIRE(w, job->is_abandoned);
     HF_WIRE(w, job->state);
     return hf_wire_is_good(w);

@@ -107,3 +107,56 @@ enum hf_status hf_daemon_search(struct hf_job_search *search, const struct hf_da
         hf_job_search_records(search);
     return status;
 }
+
+/* The latest entry that may have the job, or NULL. */
+static const json_t *deletion_of(const json_t *trash, const char *cluster, const char *job)
+{
+    char name[HF_RUN_CLUSTER_SIZE];
+    const json_t *of_job = NULL;
+    const json_t *of_cluster = NULL;
+
+    for (size_t i = 0; i < json_array_size(trash); i++) {
+        const json_t *entry = json_array_get(trash, i);
+        const bool is_cluster = strcmp(hf_json_text(entry, "kind"), "cluster") == 0;
+        const json_t **last = is_cluster ? &of_cluster : &of_job;
+        if ((is_cluster || strcmp(hf_json_text(entry, "job"), job) == 0) &&
+            strcmp(hf_run_record_cluster(entry, name), cluster) == 0 &&
+            hf_json_int(entry, "deleted_ms") > hf_json_int(*last, "deleted_ms"))
+            *last = entry;
+    }
+    return of_job != NULL ? of_job : of_cluster;
+}
+
+/* The record of a deleted job has no end. Only the roots show the jobs of a deleted cluster. */
+void hf_daemon_note_deletion(const struct hf_daemon_api *api, const char *options, json_t *answer)
+{
+    const char *cluster = hf_json_text(answer, "cluster");
+    const char *job = hf_json_text(answer, "id");
+    json_auto_t *trash = NULL;
+    struct hf_roots roots = {0};
+    struct hf_error ignored;
+
+    if (strcmp(hf_json_text(answer, "state"), "state unknown") != 0 ||
+        hf_daemon_get_list(api, "trash", NULL, &trash, &ignored) != HF_OK)
+        return;
+    const json_t *entry = deletion_of(trash, cluster, job);
+    const bool is_deleted =
+        entry != NULL && (hf_json_text(entry, "job")[0] != '\0' ||
+                          (hf_daemon_roots_read(api, &roots, &ignored) == HF_OK &&
+                           hf_roots_job_is_deleted(&roots, cluster, job)));
+    hf_roots_release(&roots);
+    if (!is_deleted)
+        return;
+    json_object_set_new(answer, "state", json_string("deleted"));
+    for (size_t i = 0; i < json_array_size(json_object_get(answer, "runs")); i++) {
+        json_t *run = json_array_get(json_object_get(answer, "runs"), i);
+        if (strcmp(hf_json_text(run, "id"), job) == 0 &&
+            strcmp(hf_json_text(run, "cluster"), cluster) == 0)
+            json_object_set_new(run, "state", json_string("deleted"));
+    }
+    json_array_append_new(
+        json_object_get(answer, "notes"),
+        json_sprintf("the job was deleted, and its HA metadata is in the daemon's trash. To "
+                     "restore the HA metadata, run `holdfast undo %s%s`",
+                     hf_json_text(entry, "id"), options));
+}

@@ -15,5 +15,8 @@ HF_MUST_USE enum hf_status hf_daemon_records_load(struct hf_inventory *inventory
 HF_MUST_USE enum hf_status hf_daemon_search(struct hf_job_search *search,
                                             const struct hf_daemon_api *api, const char *namespace_,
                                             struct hf_error *err);
+/* Changes the state in the answer to "deleted" if the job is in the daemon's trash, and adds a note with
+ * the undo, followed by `options`. Not every token may list the trash. */
+void hf_daemon_note_deletion(const struct hf_daemon_api *api, const char *options, json_t *answer);
 
 #endif

@@ -134,6 +134,23 @@ json_t *hf_root_to_json(const struct hf_root *root)
     return entry;
 }
 
+bool hf_roots_job_is_deleted(const struct hf_roots *roots, const char *cluster, const char *job)
+{
+    bool is_in_trash = false;
+
+    for (size_t i = 0; i < roots->count; i++) {
+        const struct hf_root *root = &roots->at[i];
+        if (root->kind == HF_ROOT_BORROWER || strcmp(root->job, job) != 0 ||
+            strcmp(root->cluster, cluster) != 0)
+            continue;
+        if (root->state == HF_ROOT_IN_TRASH)
+            is_in_trash = true;
+        else if (root->state != HF_ROOT_DECLARED || strcmp(root->source, "holdfast") != 0)
+            return false;
+    }
+    return is_in_trash;
+}
+
 const char *hf_root_text(const struct hf_root *root, char *out, size_t size)
 {
     static const char *const notes[] = {"", ", quarantined", ", in the trash", ", restore path",

@@ -151,6 +151,9 @@ void hf_roots_fail(struct hf_roots *roots, enum hf_status status, const char *fo
 void hf_roots_not_checked(struct hf_roots *roots, const char *format, ...) HF_PRINTF(2, 3);
 void hf_roots_release(struct hf_roots *roots);
 
+/* Whether the daemon's trash has the cluster's job, and nothing else could recover it in that cluster. */
+bool hf_roots_job_is_deleted(const struct hf_roots *roots, const char *cluster, const char *job);
+
 /* Names a root for messages: "checkpoint 4 of job 1f… in cluster default/orders (holdfast)".
  * Returns `out`. */
 const char *hf_root_text(const struct hf_root *root, char *out, size_t size);

@@ -7,6 +7,7 @@
 #include "gc/formats/job_name.h"
 #include "gc/newest.h"
 #include "maintenance/roots/locations.h"
+#include "maintenance/sources/job_result.h"
 #include "maintenance/storage/concurrent.h"
 #include "maintenance/storage/file_source.h"
 
@@ -211,6 +212,8 @@ void hf_survey_add_own_roots(const struct hf_surveying *s, const struct hf_surve
 static void take_owner(struct hf_surveying *s, struct hf_surveyed *d,
                        const struct hf_survey_owner *owner)
 {
+    if (d->is.state == HF_SURVEY_UNKNOWN || owner->end < d->is.end)
+        d->is.end = owner->end;
     if (d->is.state == HF_SURVEY_RUNNING)
         return;
     d->is.state = owner->may_run ? HF_SURVEY_RUNNING : HF_SURVEY_SUSPENDED;
@@ -266,6 +269,7 @@ void hf_survey_known_job_set_state(struct hf_survey_known_job *job, const char *
     for (size_t i = 0; i < HF_COUNT_OF(at_rest); i++)
         is_suspended = is_suspended || strcmp(state, at_rest[i]) == 0;
     job->has_ended = strcmp(state, "ended") == 0;
+    job->is_ending = strcmp(state, "ending") == 0;
     job->state = is_suspended                                      ? HF_SURVEY_SUSPENDED
                  : job->has_ended || strcmp(state, "unknown") == 0 ? HF_SURVEY_UNKNOWN
                                                                    : HF_SURVEY_RUNNING;
@@ -284,7 +288,54 @@ static void note_stopped(struct hf_surveying *s, const struct hf_survey_known_jo
                       (strcmp(roots->at[k].source, "holdfast") == 0 &&
                        strcmp(roots->at[k].cluster, known->cluster) == 0);
         s->owners[i].may_run = s->owners[i].may_run && !is_same;
+        if (known->is_run || strcmp(roots->at[0].cluster, known->cluster) != 0)
+            continue;
+        s->owners[i].is_led |= known->state == HF_SURVEY_RUNNING;
+        if (known->is_ending)
+            s->owners[i].end = HF_SURVEY_ENDING;
     }
+}
+
+/* The roots do not include Flink's job result store, because a result releases no file. */
+static bool has_result(const struct hf_surveying *s, const struct hf_roots *roots)
+{
+    struct hf_job_pointers job = {.job = roots->at[0].job};
+    uint64_t newest = 0;
+
+    for (size_t i = 0; i < roots->count; i++) {
+        const struct hf_root *root = &roots->at[i];
+        if (root->state == HF_ROOT_ACTIVE && strcmp(root->source, "holdfast") == 0)
+            return false;
+        if (root->kind != HF_ROOT_HANDLE || root->uri[0] == '\0')
+            continue;
+        job.cluster_id = strcmp(root->source, "zookeeper") == 0 ? root->cluster
+                                                                : hf_location_name(root->cluster);
+        if (!hf_root_has_checkpoint(root)) {
+            job.graph = root->uri;
+        } else if (root->checkpoint >= newest) {
+            job.checkpoint = root->uri;
+            newest = root->checkpoint;
+        }
+    }
+    return hf_job_result_read(s->options->storages, &job) != NULL;
+}
+
+static enum hf_status find_end(void *arg, size_t index, struct hf_error *err)
+{
+    const struct hf_surveying *s = arg;
+    struct hf_survey_owner *owner = &s->owners[index];
+    const struct hf_root *root = &owner->roots.at[0];
+
+    (void)err;
+    if (root->kind == HF_ROOT_BORROWER)
+        return HF_OK;
+    if (hf_roots_job_is_deleted(&owner->roots, root->cluster, root->job))
+        owner->end = HF_SURVEY_DELETED;
+    else if (owner->end == HF_SURVEY_MAY_RESUME && !owner->may_run && !owner->is_led &&
+             (owner->home != NULL || has_directory_of(s, root->job)) &&
+             has_result(s, &owner->roots))
+        owner->end = HF_SURVEY_ENDING;
+    return HF_OK;
 }
 
 static void take_known(struct hf_surveying *s, const struct hf_survey_known_job *known)
@@ -301,12 +352,16 @@ static void take_known(struct hf_surveying *s, const struct hf_survey_known_job 
                 d->name = hf_text_or(hf_surveying_text(s, known->name), "");
             continue;
         }
-        if (hf_survey_is_unlisted(d) && !known->has_ended)
+        if (hf_survey_is_unlisted(d) && !known->has_ended) {
             set_state(d, is_unique ? known->state : HF_SURVEY_UNKNOWN);
+            d->end = is_unique && known->is_ending ? HF_SURVEY_ENDING : HF_SURVEY_MAY_RESUME;
+        }
         if (d->cluster[0] == '\0' && is_unique)
             d->cluster = hf_text_or(hf_surveying_text(s, known->cluster), "");
         if (strcmp(d->cluster, known->cluster) != 0)
             continue;
+        if (d->end == HF_SURVEY_DELETED && known->state == HF_SURVEY_RUNNING)
+            d->end = HF_SURVEY_MAY_RESUME;
         if (d->state == HF_SURVEY_SUSPENDED && known->state == HF_SURVEY_RUNNING)
             d->state = HF_SURVEY_RUNNING;
         if (d->state == HF_SURVEY_SUSPENDED && known->is_abandoned && d->note[0] == '\0')
@@ -377,28 +432,34 @@ static void check_sources(struct hf_surveying *s)
 static enum hf_status identify_clusters(struct hf_surveying *s, struct hf_error *err)
 {
     struct hf_gc_refs running;
-    struct hf_gc_refs listed;
+    struct hf_gc_refs listed[HF_SURVEY_DELETED + 1]; /* by enum hf_survey_end */
     enum hf_status status = HF_OK;
 
     hf_gc_refs_init(&running, HF_GC_REFS_MAX);
-    hf_gc_refs_init(&listed, HF_GC_REFS_MAX);
+    for (size_t end = 0; end < HF_COUNT_OF(listed); end++)
+        hf_gc_refs_init(&listed[end], HF_GC_REFS_MAX);
     for (size_t i = 0; status == HF_OK && i < s->owner_count; i++) {
         const char *id = hf_location_name(s->owners[i].roots.at[0].cluster);
         if (s->owners[i].roots.at[0].kind != HF_ROOT_BORROWER)
-            status =
-                hf_gc_refs_add(s->owners[i].may_run ? &running : &listed, HF_BYTES_OF_STRING(id));
+            status = hf_gc_refs_add(s->owners[i].may_run ? &running : &listed[s->owners[i].end],
+                                    HF_BYTES_OF_STRING(id));
     }
     for (size_t i = 0; status == HF_OK && i < s->is.count; i++) {
         struct hf_survey_directory *d = s->is.directories[i];
         if (d->kind != HF_SURVEY_HA && d->kind != HF_SURVEY_RESULTS)
             continue;
         const struct hf_bytes id = HF_BYTES_OF_STRING(hf_location_name(d->cluster));
-        d->state = hf_gc_refs_has(&running, id)  ? HF_SURVEY_RUNNING
-                   : hf_gc_refs_has(&listed, id) ? HF_SURVEY_SUSPENDED
-                                                 : HF_SURVEY_UNKNOWN;
+        d->state = hf_gc_refs_has(&running, id) ? HF_SURVEY_RUNNING : HF_SURVEY_UNKNOWN;
+        for (size_t end = 0; d->state == HF_SURVEY_UNKNOWN && end < HF_COUNT_OF(listed); end++) {
+            if (hf_gc_refs_has(&listed[end], id)) {
+                d->state = HF_SURVEY_SUSPENDED;
+                d->end = (enum hf_survey_end)end;
+            }
+        }
     }
     hf_gc_refs_release(&running);
-    hf_gc_refs_release(&listed);
+    for (size_t end = 0; end < HF_COUNT_OF(listed); end++)
+        hf_gc_refs_release(&listed[end]);
     return status == HF_OK ? HF_OK : hf_surveying_no_memory(err);
 }
 
@@ -412,6 +473,9 @@ enum hf_status hf_survey_identify(struct hf_surveying *s, struct hf_error *err)
         return status;
     for (size_t i = 0; i < s->options->known_count; i++)
         note_stopped(s, &s->options->known[i]);
+    status = hf_concurrent_each(s->owner_count, find_end, s, err);
+    if (status != HF_OK)
+        return status;
     for (size_t i = 0; i < s->owner_count; i++) {
         if (s->owners[i].home != NULL)
             take_owner(s, s->owners[i].home, &s->owners[i]);

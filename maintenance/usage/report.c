@@ -28,6 +28,8 @@ bool hf_survey_has_ended(const struct hf_survey_directory *d)
 
 const char *hf_survey_state_of(const struct hf_survey_directory *d)
 {
+    if (d->end != HF_SURVEY_MAY_RESUME)
+        return d->end == HF_SURVEY_ENDING ? "ending" : "deleted";
     return d->kind == HF_SURVEY_SAVEPOINT || d->kind >= HF_SURVEY_TRASH
                ? NULL
                : hf_survey_state_name(hf_survey_has_ended(d) ? HF_SURVEY_ENDED : d->state);

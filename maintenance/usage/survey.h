@@ -53,6 +53,15 @@ enum hf_survey_state {
 };
 const char *hf_survey_state_name(enum hf_survey_state state); /* "running" */
 
+/* Why a job that a source lists will not resume. Of several jobs in one directory, the lowest counts. */
+enum hf_survey_end {
+    HF_SURVEY_MAY_RESUME,
+    /* It has a job result, and Flink has not finished its cleanup. */
+    HF_SURVEY_ENDING,
+    /* Its HA metadata is in the daemon's trash. */
+    HF_SURVEY_DELETED,
+};
+
 /* Why a job that no source lists has not expired. Several can apply. */
 enum hf_survey_hold {
     HF_SURVEY_NO_RETENTION = 1,
@@ -107,6 +116,8 @@ struct hf_survey_directory {
     const char *name;
     /* Decides what may be deleted. Reports use hf_survey_state_of. */
     enum hf_survey_state state;
+    /* It is only reported, and keeps the files of `state`. */
+    enum hf_survey_end end;
     /* How the job has ended according to the record of its run, such as "canceled". It is only reported. */
     const char *result;
     /* Of enum hf_survey_hold. The `expire` callback adds its own. */
@@ -205,12 +216,13 @@ struct hf_survey_known_job {
     const char *directory;
     uint64_t ended_ms;
     bool has_ended;
+    bool is_ending;
     /* Its YARN application has ended, and has left HA metadata. */
     bool is_abandoned;
     /* Of a job that has not ended. */
     enum hf_survey_state state;
 };
-/* Sets `has_ended` and `state` from the job's state in the API, such as "no leader", and from whether a
+/* Sets `has_ended`, `is_ending` and `state` from the job's state in the API, such as "no leader", and from whether a
  * JobManager leads its cluster. */
 void hf_survey_known_job_set_state(struct hf_survey_known_job *job, const char *state, bool is_led);
 

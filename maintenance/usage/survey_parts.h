@@ -49,6 +49,9 @@ struct hf_survey_owner {
     const char *name;
     /* It has a writer, and the daemon does not report that it has stopped. */
     bool may_run;
+    /* The daemon reports a leader. In server mode, the daemon's roots have no writer. */
+    bool is_led;
+    enum hf_survey_end end;
     /* The directory that it writes to, or that has its latest checkpoint. */
     struct hf_surveyed *home;
     /* Another surveyed directory with one of its checkpoints. */

@@ -323,6 +323,62 @@ class States(Agreement):
         self.assertEqual(set(self.states("--holdfast", "--older-than", "30d").values()), {"suspended"})
         self.assertEqual(self.daemon_rows(), {JOB_A: "suspended", JOB_B: "suspended"})
 
+    def assert_kept(self, checkpoint, *source):
+        self.clock.advance(wall=40 * DAY)
+        self.prepare("gc", "run", "--folder", self.cp1, *source, "--older-than", "30d")
+        self.assert_intact(checkpoint)
+
+    def plans(self):
+        return [each["state"] for scope in (["orders"], ["--folder", self.cp1, "--holdfast"]) for each in self.json("gc", "plan", *scope)["jobs"]]
+
+    def test_a_job_with_a_result_in_flinks_own_ha_is_ending(self):
+        for door, name in (False, "kubernetes"), (False, "zookeeper"), (True, "zookeeper"):
+            self.sandbox.reset(door=door)
+            store = getattr(self, name)
+            source = ["--holdfast"] if door else store.options
+            checkpoint = self.checkpoint(f"{self.cp1}/{JOB_A}", 5)
+            self.store_job(store, "orders", JOB_A, checkpoint)
+            self.assertEqual(self.states(*source), {JOB_A: "suspended", "orders": "suspended"})
+            self.storage.write(f"{self.storage.ha_directory}/job-result-store/orders/{JOB_A}_DIRTY.json", b'{"result": {"application-status": "CANCELED"}}')
+            self.assertEqual(self.states(*source), {JOB_A: "ending", "orders": "ending"}, self.explain(name))
+            self.store_job(store, "orders", JOB_B, self.checkpoint(f"{self.cp1}/{JOB_B}", 5))
+            self.assertEqual(self.states(*source), {JOB_A: "ending", JOB_B: "suspended", "orders": "suspended"})
+            self.assert_kept(checkpoint, *source)
+        self.assertEqual(self.daemon_rows(), {JOB_A: "ending", JOB_B: "suspended"})
+        store.scale("orders", 1)
+        store.publish_rest_address("orders", "http://127.0.0.1:1")
+        self.assertEqual(self.states(*source)[JOB_B], "running")
+
+    def test_a_plugin_job_with_a_dirty_result_is_ending(self):
+        job = PluginJob(self, "orders", JOB_A, self.cp1)
+        checkpoint = job.complete(1)
+        job.session.call("PUT", f"/results/{JOB_A}", {"result": {"id": JOB_A, "application-status": "CANCELED"}})
+        for step in lambda: None, job.suspend:
+            step()
+            self.assertEqual([self.json("jobs")["jobs"][0]["state"], self.states("--holdfast")[JOB_A], *self.plans()], ["ending"] * 4)
+        self.assertEqual(self.daemon_rows(), {JOB_A: "ending"})
+        self.assert_kept(checkpoint, "--holdfast")
+
+    def test_a_job_in_the_trash_is_deleted(self):
+        for deletion in ("jobs", "delete", "orders", JOB_A), ("clusters", "delete", "orders"):
+            self.reset()
+            job = PluginJob(self, "orders", JOB_A, self.cp1)
+            checkpoint = job.complete(1)
+            self.jar("orders", f"job_{JOB_A}")
+            job.suspend()
+            undo = self.undo_id(self.prepare(*deletion))
+            answers = self.json("recover", JOB_A), self.daemon.get(f"/v1/recover?name={JOB_A}")
+            self.assertEqual([*self.states("--holdfast").values(), *self.plans(), *(each["state"] for each in answers), self.daemon_rows()[JOB_A]], ["deleted"] * 7)
+            for answer in answers:
+                self.assertIn(f"holdfast undo {undo}", " ".join(answer["notes"]))
+            self.clock.advance(wall=2 * DAY)
+            self.prepare("gc", "run", "--folder", self.cp1, "--holdfast", "--older-than", "1d")
+            self.assert_intact(checkpoint)
+            self.store_job(self.zookeeper, "moved", JOB_A, checkpoint)
+            self.assertEqual(self.states("--holdfast", *self.zookeeper.options)[JOB_A], "suspended")
+            self.prepare("undo", undo)
+            self.assertEqual(set(self.states("--holdfast").values()), {"suspended", "unknown"})
+
     def test_no_job_has_ended_while_a_recorded_ha_service_is_not_read(self):
         top = self.uri(self.storage.root)
         self.checkpoint(f"{self.cp1}/{JOB_B}", 1)
