@@ -15,6 +15,7 @@
 #include "cli/common/list.h"
 #include "cli/common/names.h"
 #include "cli/common/output.h"
+#include "maintenance/inventory/run_records.h"
 #include "maintenance/usage/survey.h"
 
 #include <string.h>
@@ -94,7 +95,8 @@ static void omit_other_clusters(struct jobs *jobs)
     hf_cli_cluster_name(jobs->cli, jobs->cluster, name);
     for (size_t i = 0; i < jobs->count; i++) {
         struct job *job = &jobs->jobs[i];
-        if (hf_gc_other_owner(&jobs->evidence.roots, name, job->id) == NULL || is_known(jobs, job))
+        const char *other = hf_gc_other_owner(&jobs->evidence.roots, name, job->id);
+        if (other == NULL || hf_is_same_cluster(other, name) || is_known(jobs, job))
             jobs->jobs[kept++] = *job;
     }
     jobs->count = kept;

@@ -163,7 +163,7 @@ static enum hf_status ask_sources(struct hf_cli *cli, const char *cluster, const
 
     enum hf_status status = hf_ha_sources_observe(cli, cluster, &sources, &e, err);
     if (status == HF_OK)
-        status = hf_job_owner_of_evidence(owner, job, e, cluster, err);
+        status = hf_job_owner_of_evidence(owner, job, e, cluster, &sources->orphans.places, err);
     hf_ha_sources_close(sources);
     return status;
 }

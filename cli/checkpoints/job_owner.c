@@ -4,6 +4,7 @@
 #include "cli/common/daemon_roots.h"
 #include "cli/common/names.h"
 #include "cli/common/output.h"
+#include "maintenance/inventory/run_records.h"
 
 static enum hf_status explain_unknown_job(struct hf_cli *cli, const char *cluster, const char *job,
                                           struct hf_error *err)
@@ -16,15 +17,24 @@ static enum hf_status explain_unknown_job(struct hf_cli *cli, const char *cluste
     if (status != HF_OK)
         return status;
     hf_cli_daemon_roots(cli, &roots);
-    status = hf_gc_check_owner(&roots, hf_cli_cluster_cell(about, name), job, err);
+    const char *other = hf_gc_other_owner(&roots, hf_cli_cluster_cell(about, name), job);
+    if (other != NULL && hf_is_same_cluster(other, name))
+        status = hf_error_set(err, HF_NOT_FOUND,
+                              "job %s is in the daemon's ZooKeeper tree; repeat the command with "
+                              "the cluster %.200s and --zookeeper daemon",
+                              job, other);
+    else
+        status = hf_gc_check_owner(&roots, name, job, err);
     hf_roots_release(&roots);
     if (status != HF_OK)
         return status;
     const char *directory = hf_cli_text(about, "checkpoint_dir", "");
-    return hf_error_set(err, HF_NOT_FOUND,
-                        "job %s is unknown in %.200s. If the job has ended, specify its directory "
-                        "instead of CLUSTER JOB: %.400s/%s",
-                        job, name, directory[0] != '\0' ? directory : "DIR", job);
+    return hf_error_set(
+        err, HF_NOT_FOUND,
+        "job %s is unknown in %.200s. If the job has moved to Flink's own HA, add --zookeeper "
+        "HOSTS or --kubernetes. If the job has ended, specify its directory "
+        "instead of CLUSTER JOB: %.400s/%s",
+        job, name, directory[0] != '\0' ? directory : "DIR", job);
 }
 
 enum hf_status hf_gc_get_job(struct hf_cli *cli, const char *cluster, const char *job,

@@ -1,7 +1,9 @@
 #include "maintenance/request/job_owner.h"
 
 #include "backends/common/json_buf.h"
+#include "maintenance/orphans/archive.h"
 #include "maintenance/sources/ha_roots.h"
+#include "maintenance/sources/job_graph.h"
 #include "maintenance/roots/locations.h"
 
 #include <inttypes.h>
@@ -201,11 +203,43 @@ bool hf_daemon_has_seen_end(const struct hf_daemon_api *api, const json_t *clust
 
 /* ---------------------------------------------------------------------------- stock Flink */
 
-/* The job's directory is the parent of its newest checkpoint "…/<job id>/chk-N". A savepoint or a
- * checkpoint of another job does not show it. */
-static enum hf_status take_directory(struct hf_job_owner *owner, const struct hf_evidence *e,
-                                     const char *job, struct hf_error *err)
+/* A savepoint or a checkpoint of another job does not show the job's directory. */
+static bool take_parent(struct hf_job_owner *owner, const char *checkpoint)
 {
+    const char *own = hf_gc_job_in(checkpoint);
+
+    if (own == NULL || memcmp(own, owner->job, HF_GC_JOB_SIZE) != 0)
+        return false;
+    snprintf(owner->directory, sizeof owner->directory, "%.*s",
+             (int)(own + HF_GC_JOB_SIZE - checkpoint), checkpoint);
+    return true;
+}
+
+/* Until an imported job has started, its only checkpoint can be the restore path in its job graph. */
+static void take_restore_path(struct hf_job_owner *owner, const struct hf_evidence *e,
+                              struct hf_files_by_uri *places)
+{
+    hf_auto_buf struct hf_buf graph = HF_BUF(HF_ARCHIVE_FILE_BYTES_MAX);
+    struct hf_job_start start = {0};
+
+    for (size_t i = 0; i < e->count_pointer; i++) {
+        const struct hf_ev_pointer *row = &e->rows_pointer[i];
+        if (strcmp(row->job, owner->job) != 0 || row->kind == HF_EV_CHECKPOINT ||
+            row->kind == HF_EV_POINTER_APPLICATION || row->file != HF_EV_THERE)
+            continue;
+        if (hf_files_by_uri_read(places, row->path, &graph, NULL) == HF_OK)
+            hf_job_start_of_graph(hf_buf_bytes(&graph), &start);
+        break;
+    }
+    if (start.is_claimed)
+        take_parent(owner, start.directory);
+}
+
+/* The job's directory is the parent of its newest checkpoint "…/<job id>/chk-N". */
+static enum hf_status take_directory(struct hf_job_owner *owner, const struct hf_evidence *e,
+                                     struct hf_files_by_uri *places, struct hf_error *err)
+{
+    const char *job = owner->job;
     uint64_t newest = 0;
 
     for (size_t i = 0; i < e->count_pointer; i++) {
@@ -218,16 +252,16 @@ static enum hf_status take_directory(struct hf_job_owner *owner, const struct hf
                 "checkpoint %" PRIu64
                 " is retained, but %s cannot be read, so the files that it references are unknown",
                 row->checkpoint, row->path);
-        const char *own = hf_gc_job_in(row->external);
-        if (own == NULL || memcmp(own, job, HF_GC_JOB_SIZE) != 0 || row->checkpoint < newest)
-            continue;
-        newest = row->checkpoint;
-        snprintf(owner->directory, sizeof owner->directory, "%.*s",
-                 (int)(own + HF_GC_JOB_SIZE - row->external), row->external);
+        if (row->checkpoint >= newest && take_parent(owner, row->external))
+            newest = row->checkpoint;
     }
     if (owner->directory[0] == '\0')
+        take_restore_path(owner, e, places);
+    if (owner->directory[0] == '\0')
         hf_error_set(&owner->no_directory, HF_NOT_FOUND,
-                     "the job retains no checkpoint in its own directory; use --job-folder");
+                     "the job retains no checkpoint in its own directory; repeat the command with "
+                     "--job-folder DIR/%s, where DIR is the job's execution.checkpointing.dir",
+                     job);
     return HF_OK;
 }
 
@@ -260,7 +294,7 @@ static void take_state(struct hf_job_owner *owner, const struct hf_evidence *e, 
  * job's graph. */
 enum hf_status hf_job_owner_of_evidence(struct hf_job_owner *owner, const char *job,
                                         const struct hf_evidence *e, const char *cluster_name,
-                                        struct hf_error *err)
+                                        struct hf_files_by_uri *places, struct hf_error *err)
 {
     if (e->incomplete != HF_OK || !hf_evidence_knows(e, HF_EV_DOMAIN_OBJECTS) ||
         !hf_evidence_knows(e, HF_EV_DOMAIN_ENTRIES))
@@ -271,5 +305,5 @@ enum hf_status hf_job_owner_of_evidence(struct hf_job_owner *owner, const char *
     owner->job = job;
     take_cluster(owner, e);
     take_state(owner, e, job);
-    return take_directory(owner, e, job, err);
+    return take_directory(owner, e, places, err);
 }

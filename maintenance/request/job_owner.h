@@ -45,7 +45,9 @@ void hf_job_owner_of_daemon(struct hf_job_owner *owner, const char *job,
 /* For Flink's own HA. HF_UNAVAILABLE: part of the HA metadata is unknown. */
 HF_MUST_USE enum hf_status hf_job_owner_of_evidence(struct hf_job_owner *owner, const char *job,
                                                     const struct hf_evidence *e,
-                                                    const char *cluster_name, struct hf_error *err);
+                                                    const char *cluster_name,
+                                                    struct hf_files_by_uri *places,
+                                                    struct hf_error *err);
 void hf_job_owner_release(struct hf_job_owner *owner);
 
 /* The cluster that has the job, if that is not `cluster`. NULL: `cluster` has the job, or no

@@ -325,7 +325,7 @@ class States(Agreement):
 
     def assert_kept(self, checkpoint, *source):
         self.clock.advance(wall=40 * DAY)
-        self.prepare("gc", "run", "--folder", self.cp1, *source, "--older-than", "30d")
+        self.prepare("gc", "run", "--folder", self.cp1, *source, "--older-than", "30d", "--apply")
         self.assert_intact(checkpoint)
 
     def plans(self):
@@ -372,7 +372,7 @@ class States(Agreement):
             for answer in answers:
                 self.assertIn(f"holdfast undo {undo}", " ".join(answer["notes"]))
             self.clock.advance(wall=2 * DAY)
-            self.prepare("gc", "run", "--folder", self.cp1, "--holdfast", "--older-than", "1d")
+            self.prepare("gc", "run", "--folder", self.cp1, "--holdfast", "--older-than", "1d", "--apply")
             self.assert_intact(checkpoint)
             self.store_job(self.zookeeper, "moved", JOB_A, checkpoint)
             self.assertEqual(self.states("--holdfast", *self.zookeeper.options)[JOB_A], "suspended")
@@ -617,6 +617,27 @@ class StoppedClusters(Agreement):
         self.assertIn(f"holdfast undo {deletion}", self.prepare("recover", JOB_A).output)
         self.prepare("undo", deletion)
         self.assertNotIn("holdfast undo", self.prepare("recover", JOB_A).output)
+
+    def test_gc_finds_the_directory_of_a_job_that_has_moved_to_flinks_own_ha(self):
+        for store, _ in self.services():
+            job = PluginJob(self, "orders", JOB_A, self.cp1)
+            garbage = job.shared_file()
+            self.clock.advance(wall=2 * DAY)
+            checkpoint = job.complete(1, [job.shared_file()])
+            job.suspend()
+            self.clock.advance(wall=2 * DAY)
+            self.prepare("import", "--from", "holdfast", "--to", store.location, "--cluster-id", "orders", "--move")
+            self.assertIn(" ".join(store.options) if "daemon" in store.options else store.options[0], self.holdfast("gc", "plan", "orders", JOB_A).output)
+            self.assertEqual([each["job"] for each in self.json("gc", "plan", "orders")["jobs"]], [JOB_A])
+            self.prepare("gc", "run", "orders", JOB_A, *store.options, "--apply")
+            self.assert_deleted(garbage)
+            self.assert_intact(checkpoint)
+
+    def test_gc_does_not_take_the_directory_of_another_job_from_the_restore_path(self):
+        claimed = self.checkpoint(f"{self.cp1}/{JOB_A}", 5)
+        self.zookeeper.add("orders", JOB_B, GRAPH, flink_format.job_graph("orders", claims=self.uri(claimed)), "0" * 12)
+        refused = self.holdfast("gc", "plan", "orders", JOB_B, *self.zookeeper.options)
+        self.check(refused.code != 0 and f"--job-folder DIR/{JOB_B}" in refused.output, "the error does not show the option")
 
     def test_an_imported_checkpoint_has_no_size(self):
         self.store_job(self.zookeeper, "orders", JOB_A, self.checkpoint(f"{self.cp1}/{JOB_A}", 5))
