@@ -5,6 +5,7 @@
  *   refusals    see flink_storage.h
  *   file        where it was read, added after the comparison
  *   savepoints  the savepoint directories of all objects as keys; they may differ
+ *   results     see hf_flink_access_results; they may differ too
  *   hadoop      hf_config.hadoop_properties
  *   keytab, quorum, root, identity, on_zookeeper */
 #include "cli/common/flink_access.h"
@@ -163,6 +164,17 @@ static void zookeeper_take(const struct hf_flink_conf *conf, json_t *access)
         json_object_set_new(access, "on_zookeeper", json_true());
 }
 
+static void results_take(const struct hf_flink_conf *conf, json_t *access)
+{
+    json_t *entry = json_object();
+
+    put(entry, "cluster",
+        get(conf, NAMES("high-availability.cluster-id", "kubernetes.cluster-id")));
+    put(entry, HF_JOB_RESULTS_OPTION, get(conf, NAMES(HF_JOB_RESULTS_OPTION)));
+    put(entry, HF_APPLICATION_RESULTS_OPTION, get(conf, NAMES(HF_APPLICATION_RESULTS_OPTION)));
+    json_object_set_new(access, "results", json_pack("[o]", entry));
+}
+
 static enum hf_status translate(const struct hf_flink_conf *conf, json_t **out_access,
                                 struct hf_error *err)
 {
@@ -188,6 +200,7 @@ static enum hf_status translate(const struct hf_flink_conf *conf, json_t **out_a
     if (status == HF_OK) {
         kerberos_take(conf, &site, access);
         zookeeper_take(conf, access);
+        results_take(conf, access);
     }
     const char *savepoints =
         get(conf, NAMES("execution.checkpointing.savepoint-dir", "state.savepoints.dir"));
@@ -210,13 +223,15 @@ struct objects {
     struct hf_error unknown; /* of the first object whose settings are not in the file */
 };
 
-/* Adds the savepoint directories of `other` to `first`. */
+/* Adds the savepoint directories and the result stores of `other` to `first`. */
 static bool is_same_access(json_t *first, json_t *other)
 {
     json_t *savepoints = json_object_get(first, "savepoints");
 
     json_object_update(savepoints, json_object_get(other, "savepoints"));
     json_object_set(other, "savepoints", savepoints);
+    json_array_extend(json_object_get(first, "results"), json_object_get(other, "results"));
+    json_object_set(other, "results", json_object_get(first, "results"));
     return json_equal(first, other);
 }
 
@@ -427,4 +442,9 @@ bool hf_flink_access_is_on_zookeeper(const json_t *access)
 json_t *hf_flink_access_savepoints(const json_t *access)
 {
     return json_object_get(access, "savepoints");
+}
+
+const json_t *hf_flink_access_results(const json_t *access)
+{
+    return json_object_get(access, "results");
 }

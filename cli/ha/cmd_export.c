@@ -13,6 +13,7 @@
 #include "cli/ha/ha_migration.h"
 #include "cli/ha/migration.h"
 #include "cli/ha/repair_hint.h"
+#include "cli/ha/result_stores.h"
 #include "maintenance/migrate/job_fault.h"
 
 #include <string.h>
@@ -23,6 +24,7 @@ static enum hf_status state_take(struct hf_cli *cli, struct hf_ha_place *place, 
                                  json_t **out_head, struct hf_error *err)
 {
     const struct hf_evidence *evidence = NULL;
+    struct hf_result_stores stores;
 
     if (place->kind == HF_HA_HOLDFAST)
         return hf_cli_daemon_export(cli, place->path, x, out_head, err);
@@ -30,7 +32,10 @@ static enum hf_status state_take(struct hf_cli *cli, struct hf_ha_place *place, 
     if (status == HF_OK && evidence == NULL)
         status = hf_error_set(err, HF_NOT_FOUND, "no HA metadata was found for cluster '%s'",
                               place->cluster);
-    return status == HF_OK ? hf_export_observed(x, evidence, out_head, err) : status;
+    if (status != HF_OK)
+        return status;
+    hf_result_stores_find(cli, place, &stores);
+    return hf_export_observed(x, evidence, &stores, out_head, err);
 }
 
 /* The note at the end matters: started at both places, the jobs would run

@@ -179,7 +179,7 @@ static enum hf_status read_back(struct command *c, struct hf_error *err)
     if (status == HF_OK)
         status = hf_export_begin(&x, NULL, t->import.places, true, err);
     if (status == HF_OK && c->seen != NULL)
-        status = hf_export_observed(&x, c->seen, &head, err);
+        status = hf_export_observed(&x, c->seen, &(struct hf_result_stores){0}, &head, err);
     if (status == HF_OK)
         status = hf_import_read_back(&t->import, &x, head, err);
     hf_export_release(&x);

@@ -12,7 +12,9 @@
 #include "backends/common/json_buf.h"
 #include "base/memory.h"
 #include "base/mutant.h"
+#include "base/uri.h"
 #include "gc/formats/ha_files.h"
+#include "maintenance/sources/flink_files.h"
 #include "maintenance/storage/checkpoint_files.h"
 #include "maintenance/migrate/archived_checkpoint.h"
 #include "maintenance/migrate/flink_version.h"
@@ -24,6 +26,9 @@
 #include <string.h>
 
 enum { RESULT_BYTES_MAX = 1024 * 1024 };
+
+#define JOB_RESULTS "the job results in"
+#define APPLICATION_RESULTS "the application results in"
 
 enum hf_status hf_export_begin(struct hf_export *x, const char *path,
                                struct hf_files_by_uri *places, bool dry, struct hf_error *err)
@@ -55,6 +60,14 @@ void hf_export_release(struct hf_export *x)
 static enum hf_status no_memory(struct hf_error *err)
 {
     return hf_error_set(err, HF_NO_MEMORY, "out of memory during the export");
+}
+
+static enum hf_status not_checked(struct hf_export *x, const char *what, const char *name,
+                                  const char *why, struct hf_error *err)
+{
+    json_t *text = json_sprintf("not checked: %s %s: %s", what, name, why);
+
+    return json_array_append_new(x->not_checked, text) == 0 ? HF_OK : no_memory(err);
 }
 
 const json_t *hf_json_find_id(const json_t *list, const json_t *entry)
@@ -268,7 +281,8 @@ static enum hf_status add_pointer(struct hf_export *x, const struct hf_ev_pointe
 /* Results in the folder of a single deployment are left out: the operator gives the
  * next one another folder. */
 static enum hf_status add_result(struct hf_export *x, const struct hf_evidence *evidence,
-                                 const struct hf_ev_result *row, struct hf_error *err)
+                                 const struct hf_ev_result *row, const char *directory,
+                                 struct hf_error *err)
 {
     const char *uri = evidence->rows_object[row->object].name;
     hf_auto_buf struct hf_buf bytes = HF_BUF(RESULT_BYTES_MAX);
@@ -287,21 +301,16 @@ static enum hf_status add_result(struct hf_export *x, const struct hf_evidence *
         status = hf_error_set(err, HF_CONFLICT, "%.1000s is corrupt", uri);
     if (status == HF_OK &&
         json_array_append_new(
-            x->results,
-            json_pack("{s:s, s:b, s:b, s:O}", "id", row->job, "application", row->application,
-                      "clean", !row->dirty, "result", json_object_get(text, "result"))) != 0)
+            x->results, json_pack("{s:s, s:b, s:b, s:O, s:s*}", "id", row->job, "application",
+                                  row->application, "clean", !row->dirty, "result",
+                                  json_object_get(text, "result"), "directory", directory)) != 0)
         status = no_memory(err);
     json_decref(text);
     return status;
 }
 
-enum hf_status hf_export_observed(struct hf_export *x, const struct hf_evidence *evidence,
-                                  json_t **out_head, struct hf_error *err)
+static enum hf_status check_complete(const struct hf_evidence *evidence, struct hf_error *err)
 {
-    const struct hf_ev_cluster *cluster = &evidence->cluster;
-    const char *version = hf_flink_version_of(evidence);
-    enum hf_status status = HF_OK;
-
     if (evidence->incomplete != HF_OK)
         return hf_error_set(err, HF_CONFLICT,
                             "the cluster's HA metadata exceeds the size limit of a scan");
@@ -311,6 +320,70 @@ enum hf_status hf_export_observed(struct hf_export *x, const struct hf_evidence 
             f->domain == HF_EV_DOMAIN_FILES || f->domain == HF_EV_DOMAIN_RESULTS)
             return hf_error_set(err, HF_CONFLICT, "%.300s: %.300s", f->what, f->why);
     }
+    return HF_OK;
+}
+
+/* A missing directory in a file system may be one that is not mounted here. */
+static enum hf_status add_configured_results(struct hf_export *x, const char *directory,
+                                             bool is_application, struct hf_error *err)
+{
+    struct hf_flink_files_reader reader;
+    struct hf_evidence found;
+
+    hf_flink_files_init(&reader, x->places, NULL);
+    hf_evidence_init(&found);
+    enum hf_status status =
+        hf_flink_files_add_results(&reader, directory, is_application, &found, err);
+    if (status == HF_OK || (status == HF_NOT_FOUND && hf_uri_is_remote(directory)))
+        status = check_complete(&found, err);
+    else if (status == HF_NOT_FOUND || status == HF_INVALID)
+        status = not_checked(x, is_application ? APPLICATION_RESULTS : JOB_RESULTS, directory,
+                             status == HF_INVALID ? err->text : "the directory does not exist here",
+                             err);
+    for (size_t i = 0; status == HF_OK && i < found.count_result; i++)
+        status = add_result(x, &found, &found.rows_result[i], directory, err);
+    hf_evidence_free(&found);
+    return status;
+}
+
+/* With a configured directory, Flink ignores the results at the default location. */
+static enum hf_status add_results(struct hf_export *x, const struct hf_evidence *evidence,
+                                  const struct hf_result_stores *stores, struct hf_error *err)
+{
+    const char *unknown = stores->of[0].unknown_option;
+    enum hf_status status = HF_OK;
+
+    for (size_t i = 0; status == HF_OK && i < evidence->count_result; i++) {
+        const struct hf_ev_result *row = &evidence->rows_result[i];
+        if (stores->of[row->application].directory[0] == '\0')
+            status = add_result(x, evidence, row, NULL, err);
+    }
+    for (size_t i = 0; status == HF_OK && i < HF_COUNT_OF(stores->of); i++) {
+        if (stores->of[i].directory[0] != '\0')
+            status = add_configured_results(x, stores->of[i].directory, i == 1, err);
+    }
+    if (status == HF_OK && unknown != NULL)
+        status = not_checked(x, JOB_RESULTS, unknown,
+                             "the cluster's value is unknown. If the option is set, an ended job "
+                             "can run again; pass the cluster's configuration with --flink-conf",
+                             err);
+    unknown = stores->of[1].unknown_option;
+    if (status == HF_OK && unknown != NULL && json_array_size(x->applications) > 0)
+        status = not_checked(x, APPLICATION_RESULTS, unknown,
+                             "the cluster's value is unknown; use --flink-conf", err);
+    return status;
+}
+
+enum hf_status hf_export_observed(struct hf_export *x, const struct hf_evidence *evidence,
+                                  const struct hf_result_stores *stores, json_t **out_head,
+                                  struct hf_error *err)
+{
+    const struct hf_ev_cluster *cluster = &evidence->cluster;
+    const char *version = hf_flink_version_of(evidence);
+    enum hf_status status = check_complete(evidence, err);
+
+    if (status != HF_OK)
+        return status;
     for (size_t i = 0; status == HF_OK && i < evidence->count_pointer; i++)
         status = add_pointer(x, &evidence->rows_pointer[i], err);
     if (status != HF_OK && hf_flink_version_is_legacy(version))
@@ -324,8 +397,8 @@ enum hf_status hf_export_observed(struct hf_export *x, const struct hf_evidence 
             json_object_set_new(job, "counter", json_integer((json_int_t)row->next)) != 0)
             status = no_memory(err);
     }
-    for (size_t i = 0; status == HF_OK && i < evidence->count_result; i++)
-        status = add_result(x, evidence, &evidence->rows_result[i], err);
+    if (status == HF_OK)
+        status = add_results(x, evidence, stores, err);
     if (status != HF_OK)
         return status;
     *out_head = json_pack("{s:s, s:s, s:s, s:s, s:s, s:s, s:s}", "backend",
@@ -358,14 +431,6 @@ static enum hf_status add_serialized_state(void *arg, const struct hf_state_file
                                            struct hf_error *err)
 {
     return add_state(arg, file->uri, file->size, err);
-}
-
-static enum hf_status not_checked(struct hf_export *x, const char *what, const char *name,
-                                  const char *why, struct hf_error *err)
-{
-    json_t *text = json_sprintf("not checked: %s %s: %s", what, name, why);
-
-    return json_array_append_new(x->not_checked, text) == 0 ? HF_OK : no_memory(err);
 }
 
 /* Adds the _metadata in `directory` as the member `key` of `owner`, and with_files the files that
@@ -649,6 +714,17 @@ static json_t *by_content(const json_t *manifest, const json_t *items)
     return copy;
 }
 
+/* The warnings about result stores do not describe the HA state, and earlier versions had none. */
+static void drop_result_warnings(json_t *items)
+{
+    for (size_t i = json_array_size(items); i-- > 0;) {
+        const char *text = json_string_value(json_array_get(items, i));
+        if (text != NULL &&
+            (strstr(text, JOB_RESULTS) != NULL || strstr(text, APPLICATION_RESULTS) != NULL))
+            json_array_remove(items, i);
+    }
+}
+
 bool hf_export_is_same(const json_t *a, const json_t *b)
 {
     static const char *const texts[] = {"backend",    "store", "namespace",
@@ -662,6 +738,8 @@ bool hf_export_is_same(const json_t *a, const json_t *b)
     for (size_t i = 0; is_same && i < HF_COUNT_OF(lists); i++) {
         json_auto_t *of_a = by_content(a, json_object_get(a, lists[i]));
         json_auto_t *of_b = by_content(b, json_object_get(b, lists[i]));
+        drop_result_warnings(of_a);
+        drop_result_warnings(of_b);
         is_same = json_equal(of_a, of_b);
     }
     return is_same;

@@ -145,7 +145,9 @@ enum hf_status hf_import_check_files(struct hf_import *m, struct hf_error *err)
     {
         if (status != HF_OK || !hf_import_is_file(file))
             continue;
-        status = check_place(m, file, err);
+        /* A result that the target has is not written, wherever it is. */
+        if (!hf_import_is_result(file) || hf_import_result_find(m, file, err) != HF_OK)
+            status = check_place(m, file, err);
         if (status == HF_OK)
             status = check_file(m, file, &there, err);
         if (status != HF_OK)

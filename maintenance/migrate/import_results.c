@@ -96,7 +96,8 @@ static bool is_of_one_deployment(const struct hf_import *m, const char *director
     return at != NULL && at[strlen(infix)] != '\0';
 }
 
-/* The plugin records the cluster's job-result-store.storage-path in the result. */
+/* The plugin records the cluster's job-result-store.storage-path in the result, and an export from
+ * Flink's own HA beside it. */
 static enum hf_status plan_result(struct hf_import *m, size_t index, const json_t *result,
                                   struct hf_error *err)
 {
@@ -111,6 +112,8 @@ static enum hf_status plan_result(struct hf_import *m, size_t index, const json_
 
     if (is_of_one_deployment(m, configured, is_application))
         return HF_OK;
+    if (configured[0] == '\0')
+        configured = hf_json_text(result, "directory");
     if (configured[0] == '\0')
         status = default_directory(m, is_application, directory, err);
     else if (!hf_import_moved(m, configured, directory) || !hf_gc_path_is_plain(directory))

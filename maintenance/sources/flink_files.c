@@ -199,6 +199,27 @@ static enum hf_status result_visit(void *arg, const struct hf_gc_entry *entry)
     return HF_OK;
 }
 
+static enum hf_status results_list(struct results *r, bool is_recursive, struct hf_error *err)
+{
+    char path[HF_GC_FILES_PATH_MAX];
+    struct hf_gc_files *files;
+    enum hf_status status = hf_files_by_uri_find(r->reader->places, r->uri, &files, path, err);
+
+    return status == HF_OK ? files->ops->list(files, path, is_recursive, result_visit, r, err)
+                           : status;
+}
+
+enum hf_status hf_flink_files_add_results(struct hf_flink_files_reader *reader,
+                                          const char *directory, bool is_application,
+                                          struct hf_evidence *evidence, struct hf_error *err)
+{
+    struct results r = {.reader = reader, .evidence = evidence, .application = is_application};
+    enum hf_status status =
+        hf_gc_path(r.uri, err, "%.*s", (int)hf_path_size(directory, 0), directory);
+
+    return status == HF_OK ? results_list(&r, false, err) : status;
+}
+
 /* The result stores of both kinds: <storageDir>/job-result-store/<cluster-id> and,
  * since Flink 2.3, application-result-store. A missing folder means that no job has
  * ended. */
@@ -221,11 +242,7 @@ static void files_results(void *arg, struct hf_evidence *evidence)
         struct results r = {.reader = reader, .evidence = evidence, .application = i == 1};
         int n = snprintf(r.uri, sizeof r.uri, "%s/%s/%s", storage, stores[i], evidence->cluster.id);
         enum hf_status status =
-            n > 0 && (size_t)n < sizeof r.uri
-                ? hf_files_by_uri_find(reader->places, r.uri, &files, path, &err)
-                : HF_TOO_LARGE;
-        if (status == HF_OK)
-            status = files->ops->list(files, path, true, result_visit, &r, &err);
+            n > 0 && (size_t)n < sizeof r.uri ? results_list(&r, true, &err) : HF_TOO_LARGE;
         if (status != HF_OK && status != HF_NOT_FOUND)
             hf_evidence_fail(evidence, HF_EV_DOMAIN_RESULTS, r.uri, "%s", err.text);
     }

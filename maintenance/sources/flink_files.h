@@ -29,4 +29,12 @@ struct hf_flink_files_reader {
 void hf_flink_files_init(struct hf_flink_files_reader *reader, struct hf_files_by_uri *places,
                          const char *storage);
 
+/* Adds the results in a directory that Flink's configuration names. A file that cannot be read is a
+ * failure in the evidence. HF_NOT_FOUND: there is no such directory. HF_INVALID: its storage is not
+ * configured here. */
+HF_MUST_USE enum hf_status hf_flink_files_add_results(struct hf_flink_files_reader *reader,
+                                                      const char *directory, bool is_application,
+                                                      struct hf_evidence *evidence,
+                                                      struct hf_error *err);
+
 #endif

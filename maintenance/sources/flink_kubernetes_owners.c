@@ -798,6 +798,46 @@ void hf_flink_kubernetes_owners(struct hf_kube_client *client, const char *names
     out->requests += hf_kube_client_requests(client) - requests;
 }
 
+static enum hf_status append_item(void *items, json_t *item)
+{
+    return json_array_append(items, item) == 0 ? HF_OK : HF_NO_MEMORY;
+}
+
+static bool fetch_owner(struct hf_kube_client *client, enum hf_ev_domain domain, unsigned is,
+                        const char *namespace_, const char *name, json_t *items)
+{
+    const struct hf_kube_list list = {.name = name, .visit = append_item, .arg = items};
+    struct hf_error ignored;
+
+    for (size_t i = 0; i < HF_COUNT_OF(kinds); i++) {
+        if (kinds[i].domain == domain && kinds[i].is == is)
+            return kind_list(client, &kinds[i], namespace_, list, &ignored) == HF_OK;
+    }
+    return true;
+}
+
+json_t *hf_flink_kubernetes_owner_objects(struct hf_kube_client *client,
+                                          const struct hf_evidence *evidence)
+{
+    json_auto_t *items = json_array();
+    bool is_read = true;
+
+    for (size_t i = 0; is_read && i < evidence->count_resource; i++) {
+        const struct hf_ev_resource *row = &evidence->rows_resource[i];
+        if (row->kind == HF_EV_FLINK_DEPLOYMENT)
+            is_read = fetch_owner(client, HF_EV_DOMAIN_RESOURCES, row->kind, row->namespace_,
+                                  row->name, items);
+    }
+    const bool has_operator = json_array_size(items) > 0;
+    for (size_t i = 0; is_read && !has_operator && i < evidence->count_workload; i++) {
+        const struct hf_ev_workload *row = &evidence->rows_workload[i];
+        if (row->component != HF_EV_TASK_MANAGER && row->unread[0] == '\0')
+            is_read = fetch_owner(client, HF_EV_DOMAIN_WORKLOADS, row->kind, row->namespace_,
+                                  row->name, items);
+    }
+    return is_read ? json_incref(items) : NULL;
+}
+
 static enum hf_status note_found(void *arg, json_t *item)
 {
     (void)item;

@@ -42,6 +42,9 @@ struct reading {
     /* If set, it receives the words with a slash. */
     void (*visit)(void *arg, const char *word);
     void *arg;
+    /* If set, this option is read instead of the cluster-ids. */
+    struct hf_flink_pod_option *option;
+    bool has_argument; /* a -D argument has set the option, and overrides all other places */
 };
 
 /* Notes what was not read. The first note stays: one is enough for a person to look. */
@@ -177,6 +180,31 @@ static void visit_words(const struct reading *r, const char *text)
     }
 }
 
+/* Takes the last "KEY=VALUE" or "KEY: VALUE" outside a comment. */
+static void take_option(struct reading *r, const char *text)
+{
+    struct hf_flink_pod_option *option = r->option;
+    struct hf_variables variables = {.get = variable_get, .arg = r->variables};
+
+    for (const char *at = strstr(text, option->key); at != NULL; at = strstr(at + 1, option->key)) {
+        const char *line = at;
+        while (line > text && line[-1] != '\n')
+            line--;
+        const bool is_argument = at - line >= 2 && strncmp(at - 2, "-D", 2) == 0;
+        const char *value = at + strlen(option->key);
+        value += strspn(value, " \t\"'");
+        if (line[strspn(line, " \t")] == '#' || (*value != '=' && *value != ':') ||
+            (r->has_argument && !is_argument))
+            continue;
+        value += 1 + strspn(value + 1, " \t\"'");
+        r->has_argument = is_argument;
+        option->is_set = true;
+        if (!hf_variables_expand(&variables, value, strcspn(value, " \t\r\n\"';"), option->value,
+                                 sizeof option->value))
+            option->value[0] = '\0';
+    }
+}
+
 /* Adds every cluster-id in a text with settings. In Flink's configuration file each counts as
  * Flink's own. */
 static void take_text(struct reading *r, const char *text, bool is_file)
@@ -185,7 +213,9 @@ static void take_text(struct reading *r, const char *text, bool is_file)
 
     if (r->visit != NULL)
         visit_words(r, text);
-    while (r->visit == NULL && hf_cluster_id_next(&text, &found))
+    if (r->option != NULL && !is_file)
+        take_option(r, text);
+    while (r->visit == NULL && r->option == NULL && hf_cluster_id_next(&text, &found))
         take_id(r, found.text, found.size, found.is_flinks || is_file);
 }
 
@@ -211,7 +241,7 @@ static bool is_called(const char *name, const char *letters)
  * setting whose key is the name. */
 static void take_pair(struct reading *r, const char *name, const char *value, bool is_file)
 {
-    if (is_called(name, "clusterid") && value[0] != '\0')
+    if (r->option == NULL && is_called(name, "clusterid") && value[0] != '\0')
         take_id(
             r, value, strcspn(value, " \t\r\n"),
             is_called(name, "kubernetesclusterid") || is_called(name, "highavailabilityclusterid"));
@@ -366,13 +396,16 @@ static void take_mounted(struct reading *r, const json_t *map)
 
     json_object_foreach((json_t *)(uintptr_t)data, key, value)
     {
-        bool is_file = is_file_of_flink(key);
+        const char *name = key;
         json_array_foreach(json_object_get(map, "items"), i, item)
         {
             if (strcmp(hf_json_text(item, "key"), key) == 0)
-                is_file = is_file_of_flink(hf_json_text(item, "path"));
+                name = hf_json_text(item, "path");
         }
+        const bool is_file = is_file_of_flink(name);
         r->has_file = r->has_file || is_file;
+        if (is_file && r->option != NULL && json_object_set(r->option->files, name, value) != 0)
+            r->failed = true;
         if (json_is_string(value))
             take_pair(r, key, json_string_value(value), is_file);
     }
@@ -449,24 +482,33 @@ bool hf_flink_settings_read(struct hf_flink_settings *settings, const struct hf_
     return false;
 }
 
-bool hf_flink_settings_visit(struct hf_flink_settings *settings, const struct hf_flink_pod *pod,
-                             void (*visit)(void *arg, const char *word), void *arg)
+static bool read_all(struct reading r)
 {
     json_auto_t *variables = json_object();
     json_auto_t *ids = json_array();
-    struct reading r = {.from = settings,
-                        .pod = pod,
-                        .out = &(struct hf_flink_ids){.ids = ids},
-                        .variables = variables,
-                        .visit = visit,
-                        .arg = arg};
 
-    if (settings->maps == NULL)
-        settings->maps = json_object();
-    if (variables == NULL || ids == NULL || settings->maps == NULL)
+    r.out = &(struct hf_flink_ids){.ids = ids};
+    r.variables = variables;
+    if (r.from->maps == NULL)
+        r.from->maps = json_object();
+    if (variables == NULL || ids == NULL || r.from->maps == NULL)
         return false;
     read_maps(&r);
+    if (r.option != NULL)
+        r.option->is_complete = r.out->unread[0] == '\0';
     return !r.failed;
+}
+
+bool hf_flink_settings_visit(struct hf_flink_settings *settings, const struct hf_flink_pod *pod,
+                             void (*visit)(void *arg, const char *word), void *arg)
+{
+    return read_all((struct reading){.from = settings, .pod = pod, .visit = visit, .arg = arg});
+}
+
+bool hf_flink_settings_option(struct hf_flink_settings *settings, const struct hf_flink_pod *pod,
+                              struct hf_flink_pod_option *option)
+{
+    return read_all((struct reading){.from = settings, .pod = pod, .option = option});
 }
 
 void hf_flink_settings_release(struct hf_flink_settings *settings)

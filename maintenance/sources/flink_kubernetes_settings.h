@@ -43,4 +43,19 @@ HF_MUST_USE bool hf_flink_settings_visit(struct hf_flink_settings *settings,
                                          const struct hf_flink_pod *pod,
                                          void (*visit)(void *arg, const char *word), void *arg);
 
+/* Set `key` and `files`, and leave the rest zeroed. */
+struct hf_flink_pod_option {
+    const char *key;
+    json_t *files; /* receives the text of each of Flink's configuration files by its name */
+    /* An argument or a variable sets the option, and overrides the files. */
+    bool is_set;
+    char value[2048]; /* "": it cannot be determined */
+    bool is_complete; /* all settings of the pod were read */
+};
+
+/* Finds one of Flink's options in the pod's settings. False: no memory. */
+HF_MUST_USE bool hf_flink_settings_option(struct hf_flink_settings *settings,
+                                          const struct hf_flink_pod *pod,
+                                          struct hf_flink_pod_option *option);
+
 #endif

@@ -189,6 +189,13 @@ class Sources(Installation):
         self.assertNotIn(messages.UNUSED_OPTION, self.shell(f"holdfast doctor --only flink.file --operator-conf {other}").output)
         self.succeeds("holdfast doctor --list")
 
+    def test_an_export_reads_the_result_store_of_the_flink_configuration(self):
+        self.store_job(self.zookeeper, "billing", JOB_B, self.job_in(self.cp1, JOB_B))
+        self.storage.write(f"{self.storage.root}/results/{JOB_B}_DIRTY.json", b'{"result": {}}')
+        self.save_context()
+        self.storage.write(f"{self.sandbox.work}/operator/config.yaml", f"job-result-store.storage-path: {self.storage.root}/results".encode())
+        self.assertIn("1 result(s)", self.succeeds("holdfast export billing.export --from zookeeper --cluster-id billing"))
+
     def test_a_cluster_is_found_on_any_service(self):
         self.fill()
         self.save_context()

@@ -206,7 +206,8 @@ class NestedRoots(TreeScenario):
         self.nested_job("team", "orders")
         jar = self.jar("orders", f"job_{JOB_A}")
         archive, storage = f"{self.storage.root}/archive", f"{self.storage.root}/new-ha"
-        self.assertNotIn("not checked", self.succeed("export", archive, *TREE, "--cluster-id", "team/orders").output)
+        self.storage.write(conf := f"{self.sandbox.work}/flink/config.yaml", b"high-availability.cluster-id: orders")
+        self.assertNotIn("not checked", self.succeed("export", archive, *TREE, "--cluster-id", "team/orders", "--flink-conf", conf).output)
         for name, directory in ("next/orders", "orders"), ("/whole/orders", "whole/orders"):
             self.succeed("import", archive, "--to", "zookeeper:daemon", "--cluster-id", name, "--storage-dir", self.uri(storage))
             self.check(self.zookeeper.jobs(name.lstrip("/")), f"{name} was not imported")

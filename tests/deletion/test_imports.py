@@ -456,6 +456,81 @@ class EndedJobs(ImportScenario):
         self.succeed(*self.import_(self.daemon, self.zookeeper, "--move"))
 
 
+class ConfiguredResultStores(ImportScenario):
+    """JOB_B has ended and still has its job graph. Its result is in job-result-store.storage-path."""
+    OPTION, UNCHECKED = "job-result-store.storage-path", "not checked: the job results"
+
+    def with_an_ended_job(self, store):
+        """Returns the URI of the result store."""
+        self.suspended_on(store)
+        self.store_job(store, "orders", JOB_B, self.checkpoint(f"{self.cp1}/{JOB_B}", 1))
+        self.storage.write(f"{self.storage.root}/results/{JOB_B}_DIRTY.json", json.dumps({"result": {"id": JOB_B}}).encode())
+        return self.uri(f"{self.storage.root}/results")
+
+    def flink_conf(self, text):
+        self.storage.write(path := f"{self.sandbox.work}/flink/config.yaml", text.encode())
+        return "--flink-conf", path
+
+    def exported(self, store, *options):
+        """The IDs of the exported results, and whether the command has warned."""
+        shutil.rmtree(archive := f"{self.sandbox.work}/export", ignore_errors=True)
+        output = self.succeed("export", archive, "--from", store.location, "--cluster-id", "orders", *options).output
+        return [result["id"] for result in json.loads(read(f"{archive}/manifest.json"))["results"]], self.UNCHECKED in output
+
+    def test_an_ended_job_does_not_run_again(self):
+        for target in self.daemon, self.kubernetes:
+            self.reset()
+            conf = self.flink_conf(f"{self.OPTION}: {self.with_an_ended_job(self.zookeeper)}")
+            moved = self.succeed(*self.import_(self.zookeeper, target, "--move", *conf))
+            self.assertEqual([job_id for job_id, job in target.jobs("orders").items() if job.has_graph], [JOB_A])
+            self.succeed("undo", self.undo_id(moved))
+            self.assert_exist(f"{self.storage.root}/results/{JOB_B}_DIRTY.json")
+
+    def test_a_rewrite_moves_the_result(self):
+        results = self.with_an_ended_job(self.zookeeper)
+        self.succeed(*self.import_(self.zookeeper, self.kubernetes, "--rewrite", f"{results}={results}2", *self.flink_conf(f"{self.OPTION}: {results}")))
+        self.assert_exist(f"{self.storage.root}/results2/{JOB_B}_DIRTY.json")
+
+    def test_the_configuration_file(self):
+        results, application = self.with_an_ended_job(self.zookeeper), "c" * 32
+        self.storage.write(f"{self.storage.root}/applications/{application}.json", b'{"result": {}}')
+        self.assertEqual(self.exported(self.zookeeper), ([], True))
+        for text, expected in (("parallelism.default: 1", ([], False)),
+                               (f"high-availability.cluster-id: /orders\n{self.OPTION}: {results}/", ([JOB_B], False)),
+                               (f"high-availability.cluster-id: billing\n{self.OPTION}: {results}", ([], True)),
+                               (f"{self.OPTION}: {results}/unmounted", ([], True)),
+                               (f"application-result-store.storage-path: {self.uri(self.storage.root)}/applications", ([application], False))):
+            self.assertEqual(self.exported(self.zookeeper, *self.flink_conf(text)), expected, text)
+
+    def test_the_default_location_is_then_ignored_as_in_flink(self):
+        conf = self.flink_conf(f"{self.OPTION}: {self.with_an_ended_job(self.zookeeper)}")
+        self.storage.write(f"{self.storage.ha_directory}/job-result-store/orders/{JOB_A}.json", b'{"result": {}}')
+        self.assertEqual(self.exported(self.zookeeper, *conf), ([JOB_B], False))
+
+    def test_the_workload(self):
+        results = self.with_an_ended_job(self.kubernetes)
+        self.assertEqual(self.exported(self.kubernetes), ([], True))
+        for name, text in ("set", f"job-result-store:\n  storage-path: {results}\n"), ("unset", f"# {self.OPTION}: {results}\nparallelism.default: 1\n"):
+            self.kubernetes.api.store("configmaps", {"metadata": {"name": name}, "data": {"config.yaml": text}})
+        properties = {"name": "FLINK_PROPERTIES", "value": f"{self.OPTION}: {results}\n# {self.OPTION}: /earlier"}
+        for container, config_map, expected in (
+                ({}, "set", ([JOB_B], False)), ({}, "unset", ([], False)), ({}, "missing", ([], True)),
+                ({"env": [properties]}, "unset", ([JOB_B], False)),
+                ({"args": [f"-D{self.OPTION}=$(RESULTS)"], "env": [{"name": "RESULTS", "value": results}, {**properties, "value": f"{self.OPTION}: /other"}]},
+                 "unset", ([JOB_B], False)),
+                ({"args": [f"-D{self.OPTION}=$(UNKNOWN)"]}, "set", ([], True))):
+            self.kubernetes.add_workload("deployments", "orders", container, ({"name": "conf", "configMap": {"name": config_map}},))
+            self.assertEqual(self.exported(self.kubernetes), expected, container)
+        self.assertEqual(self.exported(self.kubernetes, *self.flink_conf(f"{self.OPTION}: {results}")), ([JOB_B], False))
+
+    def test_the_flink_deployment(self):
+        """The operator replaces the option for an application."""
+        self.kubernetes.add_flink_deployment("orders", True, {self.OPTION: self.with_an_ended_job(self.kubernetes)})
+        self.assertEqual(self.exported(self.kubernetes), ([], False))
+        del self.kubernetes.api.resources["flinkdeployments", "orders"]["spec"]["job"]
+        self.assertEqual(self.exported(self.kubernetes), ([JOB_B], False))
+
+
 class Recovery(ImportScenario):
     """An undo checks that the job can be recovered from what it restores or leaves."""
 
