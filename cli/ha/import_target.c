@@ -142,6 +142,10 @@ int hf_import_target_report(struct hf_import_target *t, const char *result)
         hf_cli_print(t->cli->out,
                      "Start the cluster with the Flink option holdfast.namespace: %s\n",
                      m->namespace_);
+    if (strcmp(result, "imported") == 0 && m->storage != NULL)
+        hf_cli_print(t->cli->out,
+                     "Start the cluster with the Flink option high-availability.storageDir: %s\n",
+                     m->storage);
     print_undo_command(t);
     hf_cli_print(t->cli->out, "%s: %" PRIu64 " object(s) and file(s)", result, m->created);
     if (m->there > 0)

@@ -257,7 +257,7 @@ void hf_handler_session_open(struct hf_call *call)
     struct hf_keyspace ks = hf_call_pending(call);
     /* A quota never keeps a known cluster from opening sessions: its jobs could not fail over otherwise. */
     call->passes_quotas = hf_cluster_get(ks, &call->ref, &known);
-    enum hf_status status = hf_waiting_import_check(call, holder, cluster.storage_dir);
+    enum hf_status status = hf_waiting_import_check(call, holder, &cluster);
     if (status == HF_OK)
         status =
             hf_catalog_session_open(hf_call_edit(call), call->fence.session, &session, &cluster);

@@ -4,10 +4,12 @@
 #define HF_RPC_ROUTES_WAITING_IMPORT_H
 
 #include "rpc/call.h"
+#include "store/catalog.h"
 
 /* HF_CONFLICT, in call->error: the cluster has no HA data and no session, and another namespace has HA
- * data of a cluster with this ID and storage directory, which an import was the last to lead. */
+ * data of a cluster with this ID, which an import was the last to lead. That cluster has the same storage
+ * directory, or a checkpoint in the starting cluster's checkpoint directory. */
 HF_MUST_USE enum hf_status hf_waiting_import_check(struct hf_call *call, const char *holder,
-                                                   const char *storage_dir);
+                                                   const struct hf_cluster_info *starting);
 
 #endif

@@ -223,9 +223,9 @@ class RoundTrips(ImportScenario):
 
 
 class Namespaces(ImportScenario):
-    def open_session(self, namespace, storage):
+    def open_session(self, namespace, storage, **more):
         return self.daemon.call("POST", f"/v1/clusters/{namespace}/orders/sessions",
-                                {"session": os.urandom(16).hex(), "holder": "jobmanager", "ttl_ms": HOUR * 1000, "storage_dir": storage})
+                                {"session": os.urandom(16).hex(), "holder": "jobmanager", "ttl_ms": HOUR * 1000, "storage_dir": storage, **more})
 
     def test_a_jobmanager_in_another_namespace_than_the_import_is_rejected(self):
         for imported, configured in ("default", "team"), ("team", "default"):
@@ -239,6 +239,16 @@ class Namespaces(ImportScenario):
             self.assertEqual((status, f"'{imported}'" in str(refusal)), (409, True))
             self.assertEqual((self.open_session("a", storage)[0], self.open_session("unrelated", f"{storage}other")[0]), (200, 200))
             self.assertEqual(self.open_session(imported, storage)[0], 200)
+
+    def test_the_checkpoint_directory_identifies_a_cluster_with_another_storage_directory(self):
+        self.suspended_on(self.zookeeper)
+        old, new = self.uri(self.storage.ha_directory), self.uri(f"{self.storage.root}/ha2")
+        self.assertIn(f"high-availability.storageDir: {new}\n", self.succeed(*self.import_(self.zookeeper, self.daemon, "--move", "--storage-dir", new)).output)
+        for storage, checkpoints in (old, f"file://{self.cp1}/"), (f"{old}3", self.uri(f"{self.cp1}/{JOB_A}")), ("", self.uri(self.cp1)):
+            self.assertEqual(self.open_session("team", storage, checkpoint_dir=checkpoints)[0], 409)
+        for number, checkpoints in enumerate((self.cp2, self.cp1[:-1], self.storage.root)):
+            self.assertEqual(self.open_session(f"unrelated{number}", old, checkpoint_dir=self.uri(checkpoints))[0], 200)
+        self.assertEqual(self.open_session("default", new, checkpoint_dir=self.uri(self.cp1))[0], 200)
 
     def test_the_registration_that_a_move_leaves_counts_as_no_cluster(self):
         self.suspended_on_holdfast()

@@ -666,9 +666,14 @@ class Settings(unittest.TestCase):
             text = f"root admin * token {'1' * 32}\nblue jobmanager blue/* token {'2' * 32}"
             with self.guarded(self.access(Path(folder, "access"), text), "1" * 32) as daemon:
                 for namespace, cluster, code in ("red", "orders", 200), ("default", "billing", 409):
-                    JobManager(daemon, cluster, namespace, holder="holdfast import", storage_dir="s3://flink/ha").wait_granted()
-                    session = {"session": os.urandom(16).hex(), "holder": "blue", "ttl_ms": 300000, "storage_dir": "s3a://flink/ha"}
-                    self.assertEqual(daemon.call("POST", f"/v1/clusters/blue/{cluster}/sessions", session, {"Authorization": f"Bearer {'2' * 32}"})[0], code)
+                    importer = JobManager(daemon, cluster, namespace, holder="holdfast import", storage_dir="s3://flink/ha")
+                    importer.wait_granted()
+                    importer.commit("a" * 32, 1, pointer=f"s3://flink/checkpoints/{'a' * 32}/chk-1")
+                    for directory in {"checkpoint_dir": "s3a://flink/checkpoints"}, {"storage_dir": "s3a://flink/ha"}:
+                        session = {"session": os.urandom(16).hex(), "holder": "blue", "ttl_ms": 300000, **directory}
+                        self.assertEqual(daemon.call("POST", f"/v1/clusters/blue/{cluster}/sessions", session, {"Authorization": f"Bearer {'2' * 32}"})[0], code)
+                        if code == 200:
+                            daemon.call("DELETE", f"/v1/clusters/blue/{cluster}/sessions/{session['session']}")
 
     def guarded(self, access, token):
         daemon = Daemon(security_access__file=str(access))
