@@ -157,7 +157,7 @@ enum hf_cli_option_class {
     X(raise_counter, "raise-counter", 0, FLAG, OWN, NULL, \
       "only raise checkpoint ID counters above the checkpoints in the jobs' directories") \
     X(drop_job, "drop-job", 0, TEXT, OWN, "JOB_ID", \
-      "only remove this job, which is not restorable, from Flink's own HA; its intact checkpoints stay") \
+      "only remove this unrestorable job (on Flink's own HA) or application (Flink 2.3); intact checkpoints stay") \
     X(undo, "undo", 0, FLAG, OWN, NULL, "undo the operation, unless the cluster has run since") \
     X(uid, "uid", 0, LIST, OWN, "TEXT", "label the operator that has this uid in the job's code (repeatable)") \
     X(savepoints_older_than, "savepoints-older-than", 0, TIME, OWN, "TIME", \

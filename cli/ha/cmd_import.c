@@ -260,7 +260,7 @@ static int refuse_move(struct command *c)
 /* Without --move, a job that cannot start does not hold back the other jobs, but fails the command. */
 static int report(struct command *c, const char *result)
 {
-    const struct hf_cli *cli = c->target.cli;
+    struct hf_cli *cli = c->target.cli;
     const struct hf_error *fault = &c->target.import.fault;
     int code = hf_import_target_report(&c->target, result);
 

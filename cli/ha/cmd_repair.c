@@ -20,6 +20,7 @@
 #include "cli/common/follow_up.h"
 #include "cli/common/output.h"
 #include "cli/common/synthetic_client.h"
+#include "cli/ha/applications.h"
 #include "cli/ha/ha_migration.h"
 #include "cli/ha/repair_counter.h"
 #include "cli/ha/repair_hint.h"
@@ -39,8 +40,9 @@ struct command {
     struct hf_repair repair;
     /* The HA metadata of a cluster that is not in Holdfast. */
     const struct hf_evidence *evidence;
-    /* Of the jobs before the repair. */
+    /* Of the jobs and of the applications before the repair. */
     json_t *verdicts;
+    json_t *applications;
 };
 
 static void tell_job(struct hf_cli *cli, const json_t *repair)
@@ -50,6 +52,13 @@ static void tell_job(struct hf_cli *cli, const json_t *repair)
     const json_t *broken;
     size_t i;
 
+    if (json_is_true(json_object_get(repair, "application"))) {
+        hf_cli_print(cli->out,
+                     "the cluster starts without application %s, which is not restorable: %s\n"
+                     "  its restorable jobs continue, but its main() does not run again\n",
+                     job, hf_cli_text(repair, "dropped", "?"));
+        return;
+    }
     const bool is_dropped = json_object_get(repair, "dropped") != NULL;
     if (is_dropped || json_is_true(json_object_get(repair, "plan_gone"))) {
         hf_cli_print(cli->out, "the cluster starts without job %s, %s: %s\n", job,
@@ -159,7 +168,7 @@ static enum hf_status plan_daemon(struct command *c, struct hf_error *err)
     size_t i;
 
     c->repair.verifier = hf_verifier_new(c->repair.cleanup.places);
-    c->verdicts = hf_ha_place_verify(c->cli, &c->place);
+    c->repair.repairs = json_array();
     enum hf_status status = hf_cli_get_at(c->cli, &answer, err, "%s/jobs", c->place.path);
     const json_t *jobs = json_object_get(answer, "jobs");
     json_array_foreach(jobs, i, job)
@@ -193,6 +202,17 @@ static enum hf_status checkpoint_quarantine(struct hf_probe *probe, const char *
     return status;
 }
 
+static enum hf_status application_delete(struct hf_probe *probe, const char *id, uint64_t *objects,
+                                         struct hf_error *err)
+{
+    char path[128];
+
+    snprintf(path, sizeof path, "/applications/%s", id);
+    enum hf_status status = hf_probe_send(probe, "DELETE", path, json_object(), err);
+    *objects += status == HF_OK;
+    return status;
+}
+
 /* Leads the cluster meanwhile (cli/common/synthetic_client.h), so that no JobManager recovers
  * from a list that is half repaired. */
 static enum hf_status run_daemon(struct hf_cli *cli, struct hf_ha_place *place,
@@ -212,7 +232,9 @@ static enum hf_status run_daemon(struct hf_cli *cli, struct hf_ha_place *place,
     {
         json_array_foreach(json_object_get(repair, "broken"), j, broken)
         {
-            if (status == HF_OK)
+            if (status == HF_OK && json_is_true(json_object_get(repair, "application")))
+                status = application_delete(probe, hf_cli_text(repair, "job", ""), objects, err);
+            else if (status == HF_OK)
                 status = checkpoint_quarantine(probe, hf_cli_text(repair, "job", ""), broken,
                                                objects, err);
         }
@@ -234,20 +256,48 @@ static enum hf_status look_at_stopped(struct command *c, struct hf_error *err)
     return status;
 }
 
+static bool has_verdict(const json_t *entry, enum hf_restorability verdict)
+{
+    return strcmp(hf_json_text(entry, "verdict"), hf_restorability_name(verdict)) == 0;
+}
+
+static enum hf_status plan_drop(struct command *c, const char *id, struct hf_error *err)
+{
+    json_auto_t *wanted = json_pack("{s:s}", "id", id);
+    const json_t *application = hf_json_find_id(c->applications, wanted);
+    const char *reason = hf_json_text(application, "reason");
+    const bool in_daemon = c->place.kind == HF_HA_HOLDFAST;
+
+    if (has_verdict(application, HF_NOT_RESTORABLE)) {
+        if (!in_daemon && hf_application_check_unneeded(c->cli, &c->place, id, err) != HF_OK)
+            return err->status;
+        return hf_repair_plan_drop_application(&c->repair, c->evidence, id, reason, err);
+    }
+    if (application == NULL || hf_json_find_id(c->verdicts, wanted) != NULL)
+        return in_daemon ? hf_error_set(err, HF_INVALID,
+                                        "in Holdfast, --drop-job applies only to an application; "
+                                        "for a job, use `holdfast jobs delete`")
+                         : hf_repair_plan_drop(&c->repair, c->evidence, id, err);
+    if (has_verdict(application, HF_NOT_CHECKED))
+        return hf_error_set(err, HF_UNAVAILABLE, "application %s was not checked: %s", id, reason);
+    return hf_error_set(err, HF_CONFLICT,
+                        "application %s is restorable, so it is not dropped; start the cluster and "
+                        "cancel the application",
+                        id);
+}
+
 static enum hf_status repair_plan(struct command *c, struct hf_error *err)
 {
     enum hf_status status = look_at_stopped(c, err);
 
-    if (c->place.kind == HF_HA_HOLDFAST) {
-        c->repair.repairs = json_array();
-        return status == HF_OK ? plan_daemon(c, err) : status;
-    }
-    c->verdicts = hf_ha_place_verify(c->cli, &c->place);
     if (status != HF_OK)
         return status;
-    return c->cli->opt.drop_job != NULL
-               ? hf_repair_plan_drop(&c->repair, c->evidence, c->cli->opt.drop_job, err)
-               : hf_repair_plan(&c->repair, c->evidence, err);
+    c->verdicts = hf_ha_place_verify(c->cli, &c->place);
+    c->applications = hf_applications_verify(c->cli, &c->place);
+    if (c->cli->opt.drop_job != NULL)
+        return plan_drop(c, c->cli->opt.drop_job, err);
+    return c->place.kind == HF_HA_HOLDFAST ? plan_daemon(c, err)
+                                           : hf_repair_plan(&c->repair, c->evidence, err);
 }
 
 /* Each pointer is removed in the version that was looked at: when the cluster has started since,
@@ -285,7 +335,7 @@ static int refuse_unrepairable(const struct command *c)
 
     json_array_foreach(c->verdicts, i, job)
     {
-        if (strcmp(hf_json_text(job, "verdict"), hf_restorability_name(HF_NOT_RESTORABLE)) != 0)
+        if (!has_verdict(job, HF_NOT_RESTORABLE))
             continue;
         const int code = hf_cli_refuse(
             HF_CORRUPT,
@@ -294,6 +344,14 @@ static int refuse_unrepairable(const struct command *c)
             hf_json_text(job, "id"));
         hf_repair_hint_drop(c->cli, &c->place, c->verdicts);
         return code;
+    }
+    json_array_foreach(c->applications, i, job)
+    {
+        if (has_verdict(job, HF_NOT_RESTORABLE))
+            return hf_cli_refuse(HF_CORRUPT,
+                                 "a repair cannot make application %s restorable: %s; restore its "
+                                 "files, or drop it",
+                                 hf_json_text(job, "id"), hf_json_text(job, "reason"));
     }
     return 0;
 }
@@ -354,9 +412,10 @@ static int repair_cluster(struct command *c)
         code = print_repairs(c, "planned", 0, repairs, "");
     if (code != 0 || json_array_size(repairs) == 0)
         return code != 0 ? code : refuse_unrepairable(c);
-    if (c->place.kind == HF_HA_HOLDFAST
-            ? !confirm(c, "Quarantine", "the quarantine of a checkpoint cannot be undone", &code)
-            : !confirm(c, "Archive and delete", NULL, &code))
+    if (c->place.kind != HF_HA_HOLDFAST ? !confirm(c, "Archive and delete", NULL, &code)
+        : cli->opt.drop_job != NULL
+            ? !confirm(c, "Delete", "the deletion of an application cannot be undone", &code)
+            : !confirm(c, "Quarantine", "the quarantine of a checkpoint cannot be undone", &code))
         return code;
     if (repair_carry_out(c, &err) != HF_OK)
         return hf_cli_fail(&err);
@@ -469,6 +528,7 @@ static enum hf_status command_open(struct command *c, const struct hf_ha_address
 static void command_close(struct command *c)
 {
     json_decref(c->verdicts);
+    json_decref(c->applications);
     hf_repair_release(&c->repair);
     hf_ha_place_close(&c->place);
 }
@@ -500,9 +560,6 @@ static int repair_run(struct hf_cli *cli)
 
     if (hf_ha_address_of_source(cli, &address, &err) != HF_OK)
         return hf_cli_fail(&err);
-    if (cli->opt.drop_job != NULL && address.service.kind == HF_HA_HOLDFAST)
-        return hf_cli_refuse(
-            HF_INVALID, "--drop-job applies only to Flink's own HA; use `holdfast jobs delete`");
     if (cli->opt.drop_job != NULL && !hf_gc_job_is_valid(HF_BYTES_OF_STRING(cli->opt.drop_job)))
         return hf_cli_refuse(HF_INVALID,
                              "--drop-job '%.100s' is not a job ID; use its 32 hex digits",
@@ -512,6 +569,8 @@ static int repair_run(struct hf_cli *cli)
     int code = command_open(&c, &address, &err) != HF_OK ? hf_cli_fail(&err)
                : cli->opt.raise_counter                  ? raise_counters(&c)
                                                          : repair_cluster(&c);
+    if (cli->opt.drop_job == NULL)
+        hf_repair_hint_drop_applications(cli, &c.place, c.applications);
     command_close(&c);
     return code;
 }
@@ -557,5 +616,5 @@ const struct hf_cli_command hf_command_repair = {
                "restorable, or ARCHIVE is of "
                "another cluster"},
               {8, "a checkpoint could not be checked"},
-              {10, "no pointer is broken, but a job is not restorable"}},
+              {10, "no pointer is broken, but a job or an application is not restorable"}},
 };

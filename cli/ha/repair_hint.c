@@ -4,6 +4,7 @@
 #include "base/shell_word.h"
 #include "cli/common/follow_up.h"
 #include "cli/common/output.h"
+#include "cli/ha/applications.h"
 #include "maintenance/verify/verifier.h"
 
 #include <string.h>
@@ -52,7 +53,7 @@ static const char *text_of(struct hf_buf *line)
     return hf_buf_append_u8(line, 0) ? (const char *)line->data : "holdfast repair OPTIONS";
 }
 
-void hf_repair_hint_repair(const struct hf_cli *cli, const struct hf_ha_place *place,
+void hf_repair_hint_repair(struct hf_cli *cli, const struct hf_ha_place *place,
                            const json_t *verdicts)
 {
     hf_auto_buf struct hf_buf line = HF_BUF(HF_CLI_ACCESS_SIZE);
@@ -67,6 +68,8 @@ void hf_repair_hint_repair(const struct hf_cli *cli, const struct hf_ha_place *p
         hf_cli_print(stderr, "If the files are lost, run: %s\n", text_of(&line));
         return;
     }
+    json_auto_t *applications = verdicts != NULL ? hf_applications_verify(cli, place) : NULL;
+    hf_repair_hint_drop_applications(cli, place, applications);
 }
 
 void hf_repair_hint_drop(const struct hf_cli *cli, const struct hf_ha_place *place,
@@ -91,5 +94,23 @@ void hf_repair_hint_drop(const struct hf_cli *cli, const struct hf_ha_place *pla
             hf_cli_option_add(&line, "drop-job", id);
         }
         hf_cli_print(stderr, "To continue without job %s, run: %s\n", id, text_of(&line));
+    }
+}
+
+void hf_repair_hint_drop_applications(const struct hf_cli *cli, const struct hf_ha_place *place,
+                                      const json_t *applications)
+{
+    const json_t *application;
+    size_t i;
+
+    json_array_foreach(applications, i, application)
+    {
+        hf_auto_buf struct hf_buf line = HF_BUF(HF_CLI_ACCESS_SIZE);
+        const char *id = hf_json_text(application, "id");
+        if (!is_unrestorable(application))
+            continue;
+        repair_add(cli, place, &line);
+        hf_cli_option_add(&line, "drop-job", id);
+        hf_cli_print(stderr, "To continue without application %s, run: %s\n", id, text_of(&line));
     }
 }

@@ -210,10 +210,10 @@ enum hf_status hf_repair_plan(struct hf_repair *r, const struct hf_evidence *evi
                                                      : look_at(r, row, &why) == HF_CORRUPT))
             continue;
         if (row->kind == HF_EV_POINTER_APPLICATION)
-            status = hf_error_set(err, HF_CONFLICT,
-                                  "application %s is missing (%.1000s); restore the file, or start "
-                                  "the application from a checkpoint with another cluster-id",
-                                  row->job, row->path);
+            status = hf_error_set(
+                err, HF_CONFLICT,
+                "application %s is missing (%.1000s); restore the file, or drop the application",
+                row->job, row->path);
         else
             status = plan_without_plan(r, evidence, i, err);
     }
@@ -283,6 +283,27 @@ enum hf_status hf_repair_plan_drop(struct hf_repair *r, const struct hf_evidence
             json_object_set_new(repair, "newest", json_string(row->external));
     }
     return status;
+}
+
+/* Flink runs the remaining jobs of a missing application on their own, so their pointers stay. */
+enum hf_status hf_repair_plan_drop_application(struct hf_repair *r,
+                                               const struct hf_evidence *evidence, const char *id,
+                                               const char *fault, struct hf_error *err)
+{
+    json_t *pointer = json_pack("{s:i, s:s}", "id", 0, "why", fault);
+
+    r->repairs = json_pack("[{s:s, s:b, s:i, s:[], s:[o], s:s, s:b}]", "job", id, "application", 1,
+                           "keep", 0, "left", "broken", pointer, "dropped", fault, "plan_gone", 1);
+    if (r->repairs == NULL)
+        return no_memory(err);
+    for (size_t i = 0; evidence != NULL && i < evidence->count_pointer; i++) {
+        const struct hf_ev_pointer *row = &evidence->rows_pointer[i];
+        if (row->kind == HF_EV_POINTER_APPLICATION && strcmp(row->job, id) == 0 &&
+            (json_object_set_new(pointer, "key", json_string(row->key)) != 0 ||
+             json_object_set_new(pointer, "object", json_integer((json_int_t)row->object)) != 0))
+            return no_memory(err);
+    }
+    return HF_OK;
 }
 
 /* ----------------------------------------------------------------------------- archive */

@@ -25,7 +25,8 @@ struct hf_repair {
      *
      * A job whose plan is gone has `plan_gone`, the pointer to the plan as the only broken one,
      * and `newest`, the folder of checkpoint `keep`; 0 and "": none can be read. A job that
-     * is dropped has `dropped`, its fault. Its plan, if it has one, is followed by its broken checkpoints. */
+     * is dropped has `dropped`, its fault. Its plan, if it has one, is followed by its broken checkpoints.
+     * A dropped application has `application` too, and its ID in `job`. */
     json_t *repairs;
     struct hf_verifier *verifier;
     /* The job without an intact checkpoint at which the plan has failed, or "". */
@@ -41,6 +42,12 @@ HF_MUST_USE enum hf_status hf_repair_plan(struct hf_repair *repair,
 HF_MUST_USE enum hf_status hf_repair_plan_drop(struct hf_repair *repair,
                                                const struct hf_evidence *evidence, const char *job,
                                                struct hf_error *err);
+/* The same for an application that is not restorable because of `fault`. The evidence has its
+ * pointer, or is NULL in Holdfast. */
+HF_MUST_USE enum hf_status hf_repair_plan_drop_application(struct hf_repair *repair,
+                                                           const struct hf_evidence *evidence,
+                                                           const char *id, const char *fault,
+                                                           struct hf_error *err);
 /* Archives the pointers and removes them. The archive is at cleanup.archive.path.
  * HF_CONFLICT: an object has changed since it was observed, and was not touched. */
 HF_MUST_USE enum hf_status hf_repair_run(struct hf_repair *repair,

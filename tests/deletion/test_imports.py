@@ -956,6 +956,42 @@ class JobsThatCannotStart(ImportScenario):
         self.storage.remove(jar)
         self.assert_exits(10, *self.import_(self.zookeeper, self.kubernetes))
 
+    def with_an_application_on(self, store):
+        self.storage.write(jar := self.with_an_application(), self.JAR)
+        if store is not self.daemon:
+            self.succeed(*self.import_(self.daemon, store, "--move", "--flink", "2"))
+        return jar, ("repair", "--from", store.location, "--cluster-id", "orders")
+
+    def test_the_suggested_commands_drop_a_lost_application(self):
+        for store, target, loss in (self.daemon, self.zookeeper, "jar"), (self.zookeeper, self.daemon, "jar"), (self.kubernetes, self.daemon, "entry"):
+            self.reset()
+            jar, repair = self.with_an_application_on(store)
+            self.assert_exits(5, *repair, "--drop-job", JOB_B)
+            self.storage.remove(jar if loss == "jar" else glob.glob(f"{self.storage.ha_directory}/orders/submittedApplication*")[0])
+            self.assert_exits(0, *repair, "--drop-job", JOB_B, "--dry-run")
+            self.assert_exits(10 if loss == "jar" else 5, *repair)
+            dropped = self.follow_hints(*self.import_(store, target, "--move"))
+            self.assert_exits(0, *repair)
+            if store is not self.daemon:
+                self.succeed("undo", re.search("archive: (.*)", dropped.output)[1])
+                self.follow_hints(*repair)
+            self.succeed(*self.import_(store, target, "--move"))
+
+    def test_an_application_is_not_dropped_while_a_dirty_result_needs_it(self):
+        jar, repair = self.with_an_application_on(self.zookeeper)
+        self.storage.remove(jar)
+        result = f"{self.storage.ha_directory}/job-result-store/orders/{'c' * 32}_DIRTY.json"
+        self.storage.write(result, json.dumps({"result": {"application-id": JOB_B}}).encode())
+        self.refuse(result, *repair, "--drop-job", JOB_B)
+        os.rename(result, result.replace("_DIRTY", ""))
+        self.succeed(*repair, "--drop-job", JOB_B)
+
+    def test_a_quarantined_application_can_be_dropped(self):
+        self.with_an_application(quarantined=True)
+        self.assert_exits(2, "repair", "--from", "holdfast", "--cluster-id", "orders", "--drop-job", JOB_A)
+        self.follow_hints("export", f"{self.sandbox.work}/export", "--from", "holdfast", "--cluster-id", "orders")
+        self.succeed(*self.import_(self.daemon, self.kubernetes, "--move"))
+
     def test_a_quarantined_application_is_not_dropped_silently(self):
         self.with_an_application(quarantined=True)
         self.assert_exits(10, "export", f"{self.sandbox.work}/export", "--from", "holdfast", "--cluster-id", "orders")

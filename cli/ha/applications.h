@@ -1,0 +1,18 @@
+/* cli/ha/applications.h: the applications that a session cluster of Flink 2.3 has stored. A JobManager
+ * does not start if it cannot read one, or its JAR. */
+#ifndef HF_CLI_HA_APPLICATIONS_H
+#define HF_CLI_HA_APPLICATIONS_H
+
+#include "cli/ha/ha_migration.h"
+
+/* The verdicts of the applications that have not ended, as a new array in the form of
+ * hf_ha_place_verify. It is empty if the place cannot be read. */
+json_t *hf_applications_verify(struct hf_cli *cli, const struct hf_ha_place *place);
+
+/* For Flink's own HA. HF_CONFLICT: a job result needs the application, so a JobManager would not start
+ * without it. */
+HF_MUST_USE enum hf_status hf_application_check_unneeded(const struct hf_cli *cli,
+                                                         const struct hf_ha_place *place,
+                                                         const char *id, struct hf_error *err);
+
+#endif
