@@ -43,6 +43,10 @@ enum hf_status hf_cli_context_addresses_take(struct hf_cli *cli, struct hf_error
     const char *text = opt->from != NULL ? opt->from : opt->in;
     struct hf_ha_service from = {.kind = HF_HA_HOLDFAST};
 
+    /* cli/ha/ha_address.h completes the services of these commands. They report an unreadable Flink
+     * configuration when they need it. */
+    if (cli->installation != NULL && hf_cli_has_word("import undo", cli->command->name))
+        (void)take_zookeeper_root(cli, &(struct hf_error){0});
     if (cli->installation == NULL || !cli->command->has_ha_source)
         return HF_OK;
     if (take_zookeeper_root(cli, err) != HF_OK ||

@@ -1,6 +1,7 @@
 #include "cli/ha/ha_address.h"
 
 #include "cli/common/command.h"
+#include "cli/common/installation.h"
 #include "cli/common/output.h"
 #include "gc/orphans/cluster_path.h"
 
@@ -18,26 +19,51 @@ bool hf_ha_service_of_aliases(const struct hf_cli *cli, struct hf_ha_service *ou
     return opt->holdfast || hf_ha_sources_given(cli);
 }
 
-static enum hf_status service_complete(const struct hf_cli_options *opt,
-                                       struct hf_ha_service *service, struct hf_error *err)
-{
-    if (service->context == NULL)
-        service->context = opt->context;
-    service->has_default_root = service->root == NULL && opt->zookeeper_root == NULL;
-    if (service->root == NULL)
-        service->root = opt->zookeeper_root != NULL ? opt->zookeeper_root : "/flink";
-    if (service->kind != HF_HA_ZOOKEEPER || service->hosts[0] != '\0')
-        return HF_OK;
-    if (opt->zookeeper == NULL || strlen(opt->zookeeper) >= sizeof service->hosts)
-        return hf_error_set(err, HF_INVALID,
-                            "the ZooKeeper hosts are missing or too long; use --zookeeper HOSTS");
-    snprintf(service->hosts, sizeof service->hosts, "%s", opt->zookeeper);
-    return HF_OK;
-}
-
 static bool is_same(const char *a, const char *b)
 {
     return a != NULL && b != NULL && strcmp(a, b) == 0;
+}
+
+/* The kubeconfig of the CLI's context applies to its Kubernetes context, which an archive may record. */
+static bool is_contexts_kubernetes(const struct hf_cli *cli, const struct hf_ha_service *service)
+{
+    const struct hf_cli_options *saved = hf_installation_options(cli);
+
+    return service->kind == HF_HA_KUBERNETES && cli->opt.kubeconfig == NULL &&
+           cli->opt.context == NULL && cli->opt.file.count == 0 &&
+           (service->context == NULL || is_same(service->context, saved->context));
+}
+
+/* The options supply what the service lacks, and then the CLI's context. */
+static enum hf_status service_complete(const struct hf_cli *cli, struct hf_ha_service *service,
+                                       struct hf_error *err)
+{
+    const struct hf_cli_options *opt = &cli->opt;
+    const struct hf_cli_options *saved = hf_installation_options(cli);
+    const bool lacks_hosts = service->kind == HF_HA_ZOOKEEPER && service->hosts[0] == '\0';
+    const char *hosts = opt->zookeeper != NULL ? opt->zookeeper : saved->zookeeper;
+
+    if (service->context == NULL)
+        service->context = is_contexts_kubernetes(cli, service) ? saved->context : opt->context;
+    if (lacks_hosts && opt->zookeeper == NULL && opt->zookeeper_root == NULL &&
+        service->root == NULL)
+        service->root = saved->zookeeper_root;
+    service->has_default_root = service->root == NULL && opt->zookeeper_root == NULL;
+    if (service->root == NULL)
+        service->root = opt->zookeeper_root != NULL ? opt->zookeeper_root : "/flink";
+    if (!lacks_hosts)
+        return HF_OK;
+    if (hosts == NULL || strlen(hosts) >= sizeof service->hosts)
+        return hf_error_set(err, HF_INVALID,
+                            "the ZooKeeper hosts are missing or too long; use --zookeeper HOSTS");
+    snprintf(service->hosts, sizeof service->hosts, "%s", hosts);
+    return HF_OK;
+}
+
+const char *hf_ha_service_kubeconfig(const struct hf_cli *cli, const struct hf_ha_service *service)
+{
+    return is_contexts_kubernetes(cli, service) ? hf_installation_options(cli)->kubeconfig
+                                                : cli->opt.kubeconfig;
 }
 
 /* Whether the address uses an option that was given. */
@@ -148,7 +174,7 @@ enum hf_status hf_ha_addresses_make(const struct hf_cli *cli, const struct hf_ha
         snprintf(out[i].namespace_, sizeof out[i].namespace_, "%s", cluster.namespace_);
         snprintf(out[i].cluster, sizeof out[i].cluster, "%s",
                  has_namespaces ? cluster.id : name + strspn(name, "/"));
-        enum hf_status status = service_complete(&cli->opt, &out[i].service, err);
+        enum hf_status status = service_complete(cli, &out[i].service, err);
         if (status != HF_OK)
             return status;
     }
@@ -196,7 +222,7 @@ static enum hf_status service_of_import_source(const struct hf_cli *cli, const j
         "from", on_zookeeper ? hf_cli_text(source, "store", "") : backend, out, err);
 
     out->context = hf_cli_text(source, "context", NULL);
-    return status == HF_OK ? service_complete(&cli->opt, out, err) : status;
+    return status == HF_OK ? service_complete(cli, out, err) : status;
 }
 
 enum hf_status hf_ha_address_of_import_source(const struct hf_cli *cli, const json_t *source,

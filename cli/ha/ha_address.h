@@ -6,7 +6,7 @@
 
 /* One cluster in one HA service, as the command line or an archive names it. */
 struct hf_ha_address {
-    /* Completed by --context, --zookeeper and --zookeeper-root. */
+    /* Completed by --context, --zookeeper and --zookeeper-root, or else by the CLI's context. */
     struct hf_ha_service service;
     char namespace_[256];
     bool namespace_is_given;
@@ -22,6 +22,9 @@ struct hf_ha_address {
 
 /* The HA service that --holdfast, --kubernetes or --zookeeper names. False: none is given. */
 bool hf_ha_service_of_aliases(const struct hf_cli *cli, struct hf_ha_service *out);
+
+/* The kubeconfig for the service of an address. NULL: the default. */
+const char *hf_ha_service_kubeconfig(const struct hf_cli *cli, const struct hf_ha_service *service);
 
 /* Makes the addresses of one cluster in `count` HA services, and rejects the connection options
  * that none of the services uses. name: CLUSTER, NAMESPACE/CLUSTER or /CLUSTER. If all services

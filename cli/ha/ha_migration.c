@@ -114,6 +114,7 @@ enum hf_status hf_ha_place_open(struct hf_cli *cli, const struct hf_ha_address *
     struct hf_orphans_settings *s = &p->sources->settings;
     s->kubernetes =
         p->kind == HF_HA_KUBERNETES || (p->kind == HF_HA_ZOOKEEPER && cli->opt.kubeconfig != NULL);
+    s->kubeconfig = hf_ha_service_kubeconfig(cli, &address->service);
     s->context = address->service.context;
     s->namespace_ = address->namespace_;
     s->of_context =

@@ -95,10 +95,12 @@ static void kubernetes_add(const struct hf_import_target *t, struct hf_buf *line
     json_auto_t *note = hf_archive_manifest(t->note);
     const json_t *source = json_object_get(note, "source");
     const char *context = hf_cli_text(is_kubernetes(note) ? note : source, "context", "");
+    const struct hf_ha_service service = {.kind = HF_HA_KUBERNETES,
+                                          .context = context[0] != '\0' ? context : NULL};
 
     if (is_kubernetes(note) || is_kubernetes(source))
         hf_cli_kubernetes_add(
-            t->cli->opt.kubeconfig, context,
+            hf_ha_service_kubeconfig(t->cli, &service), context,
             !is_kubernetes(source) || strcmp(hf_cli_text(source, "context", ""), context) == 0,
             line);
     else

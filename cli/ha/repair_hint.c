@@ -42,7 +42,7 @@ static void repair_add(const struct hf_cli *cli, const struct hf_ha_place *place
         hf_cli_option_add(line, "zookeeper-root", s->zookeeper_root);
     }
     if (s->kubernetes && s->file_count == 0)
-        hf_cli_kubernetes_add(cli->opt.kubeconfig, s->context, true, line);
+        hf_cli_kubernetes_add(s->kubeconfig, s->context, true, line);
     if (s->kubernetes && on_zookeeper)
         hf_cli_option_add(line, "namespace", s->namespace_);
     hf_cli_access_add(cli, HF_ACCESS_STORAGE | (uses_daemon ? HF_ACCESS_DAEMON : 0), line);

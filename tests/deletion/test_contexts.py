@@ -259,6 +259,37 @@ class Orphans(Installation):
             self.assertEqual([name for name, _ in self.verdicts() if name in ("audit", "billing")], ["audit", "billing"])
 
 
+class Archives(Installation):
+    def test_the_undo_of_a_cleanup_uses_the_addresses_of_the_context(self):
+        self.fill()
+        self.save_context()
+        for store, cluster, source, undo in ((self.kubernetes, "audit", "--kubernetes", "undo"), (self.kubernetes, "audit", "--kubernetes", "orphans undo"),
+                                             (self.zookeeper, "billing", "--from zookeeper --standalone", "orphans undo"),
+                                             (self.zookeeper, "billing", "--from zookeeper --standalone", "undo")):
+            self.succeeds(f"holdfast orphans list {source} --no-rest")
+            self.clock.advance(wall=HOUR)
+            archive = self.printed(self.succeeds(f"holdfast orphans clean {cluster} {source} --no-rest --yes"), "undo").split()[2]
+            self.assertFalse(store.jobs(cluster))
+            self.succeeds(f"holdfast {undo} {archive} --yes")
+            self.assertTrue(store.jobs(cluster))
+
+    def test_an_import_and_its_undo_use_the_addresses_of_the_context(self):
+        self.fill()
+        self.save_context()
+        for source, target, cluster in (self.kubernetes, "zookeeper", "audit"), (self.zookeeper, "kubernetes", "billing"):
+            undo = self.printed(self.succeeds(f"holdfast import --from {source.name} --to {target} --cluster-id {cluster} --move --yes"), "undo")
+            self.assertFalse(source.jobs(cluster))
+            self.assertTrue(os.path.samefile(re.search(r"--kubeconfig (\S+)", undo)[1], self.sandbox.kubeconfig))
+            self.succeeds(f"holdfast undo {undo.split()[2]} --yes")
+            self.assertTrue(source.jobs(cluster))
+
+    def test_an_import_uses_the_zookeeper_root_of_the_context(self):
+        self.fill()
+        self.save_context()
+        self.storage.write(f"{self.sandbox.work}/operator/config.yaml", b"high-availability.zookeeper.path.root: /flink/team")
+        self.assertIn("/flink/team", self.succeeds("holdfast import --from kubernetes --to zookeeper --cluster-id audit --dry-run"))
+
+
 class ReplacedServices(Installation):
     """An option names another service of a kind that the context has."""
 
