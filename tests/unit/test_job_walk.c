@@ -21,7 +21,8 @@ static void put(struct hf_keyspace *ks, const char *suffix, int number)
 static int steps_of(int clusters, struct hf_job_walk walk, int jobs)
 {
     static const struct hf_config config;
-    struct hf_service service = {.config = &config};
+    static const struct hf_service_ops ops;
+    struct hf_service service = {.ops = &ops, .config = &config};
     enum hf_job_step step;
     int steps = 0;
 
