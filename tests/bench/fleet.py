@@ -16,13 +16,15 @@ from typing import Any
 
 from tests.bench.fleet_site import DESCRIPTORS, DESCRIPTORS_WITH_REPLICAS, HOLDFASTD, NO_BACKGROUND_WORK, Clients, Replica, Site, cluster_name, job_id, observe
 from tests.lib import older
-from tests.lib.failure import wait_until
+from tests.lib.failure import require, wait_until
 from tests.lib.rig import main_guard, write_json
 
 LATENCY_MS = 30
 #: The last commit without adaptive batching.
 PEER = "1696187d"
 SESSION_TIMEOUT_S = 30
+#: A job is checked after about this share of verify.interval, whose default is 3 s for each job, but between 10 min and 1 h.
+CHECK_SHARE = 0.9
 #: The share of the descriptors that the clusters may use. The daemon keeps a reserve, and a JobManager sometimes has one more connection.
 DESCRIPTOR_SHARE = 0.9
 ALL_BACKGROUND_WORK = {"observe.known": "true", "gc.policy": "clean", "gc.interval": "1m", "verify.interval": "1m", "usage.directories": "s3://flink"}
@@ -209,28 +211,37 @@ def connection_limit(report: Report, protocol: str, _args: argparse.Namespace, c
 
 
 def bill(report: Report, protocol: str, args: argparse.Namespace, cleanup: contextlib.ExitStack) -> None:
-    """Counts the requests to the metadata store. The three daemons run at the same time.
+    """Counts the requests to the metadata store. The four daemons run at the same time.
 
-    Restorability checks are off: their first round reads every job graph within the measurement, and the next follows after 45 min.
+    A round of restorability checks is less frequent than the measurement is long. One daemon therefore checks every minute, and the
+    others never. Its additional requests for each check are added to the other counts, at the default rate of checks.
     """
     count, started = min(1000, args.clusters), {}
-    for name, program, settings in (("peer", older.holdfastd(PEER)[0], dict[str, str]()), ("default", HOLDFASTD, dict[str, str]()), ("setting", HOLDFASTD, FEWEST_REQUESTS)):
+    for name, program, settings in (("peer", older.holdfastd(PEER)[0], dict[str, str]()), ("default", HOLDFASTD, dict[str, str]()),
+                                    ("setting", HOLDFASTD, FEWEST_REQUESTS), ("checking", HOLDFASTD, {"verify.interval": "1m"})):
         site = Site(cleanup, protocol, program=program)
-        started[name] = (site, site.start(settings | {"verify.interval": "0"}), site.run(count))
+        started[name] = (site, site.start({"verify.interval": "0"} | settings), site.run(count))
         site.bucket(f"/_latency?{LATENCY_MS}")
+    checker = started["checking"][1]
     time.sleep(15)
+    wait_until(lambda: checker.total("holdfast_verify_checks_total") >= count, 300, "the first round of checks, which also reads the JARs", 2)
     for site, _, clients in started.values():
         site.bucket("/_buckets")
         clients.statistics(reset=True)
-    before = {name: leader.cpu_seconds() for name, (_, leader, _) in started.items()}
+    checks = checker.total("holdfast_verify_checks_total")
     time.sleep(args.seconds)
-    counts = {}
-    for name, (site, leader, clients) in started.items():
-        counts[name], seen = site.bucket("/_buckets")["state"], clients.statistics()
-        report.note(f"{protocol}, requests to the metadata store, {name}", per_second=counts[name] / args.seconds, commits=seen["commits"], p50_ms=seen["commit_p50_ms"],
-                    p99_ms=seen["commit_p99_ms"], cores=(leader.cpu_seconds() - before[name]) / args.seconds, mib=leader.memory_mib())
-    report.target(f"{protocol}: at most half of the peer's requests by default", counts["default"] <= counts["peer"] / 2)
-    report.target(f"{protocol}: at most a fifth of the peer's requests with store.batch-interval: 500ms", counts["setting"] <= counts["peer"] / 5)
+    counts = {name: site.bucket("/_buckets") for name, (site, _, _) in started.items()}
+    checks = checker.total("holdfast_verify_checks_total") - checks
+    require(checks > 0, "no job was checked during the measurement; raise --seconds")
+    each = {bucket: max(0, counts["checking"].get(bucket, 0) - counts["default"].get(bucket, 0)) / checks for bucket in ("state", "flink")}
+    rate = count / (CHECK_SHARE * min(max(3 * count, 600), 3600))
+    report.note(f"{protocol}, restorability checks", checks=checks, to_store=each["state"], to_flink_storage=each["flink"], flink_storage_per_second=rate * each["flink"])
+    per_second = {name: counts[name]["state"] / args.seconds + (rate * each["state"] if name != "peer" else 0) for name in ("peer", "default", "setting")}
+    for name, requests_per_second in per_second.items():
+        seen = started[name][2].statistics()
+        report.note(f"{protocol}, requests to the metadata store, {name}", per_second=requests_per_second, commits=seen["commits"])
+    report.target(f"{protocol}: at most half of the peer's requests by default", per_second["default"] <= per_second["peer"] / 2)
+    report.target(f"{protocol}: at most a fifth of the peer's requests with store.batch-interval: 500ms", per_second["setting"] <= per_second["peer"] / 5)
 
 
 def latency(report: Report, protocol: str, _args: argparse.Namespace, cleanup: contextlib.ExitStack) -> None:
