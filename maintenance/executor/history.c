@@ -414,8 +414,8 @@ static enum hf_status count_lost(struct walk *w)
     w->result.lost = w->absent + w->unreachable;
     if (w->result.lost == 0)
         return HF_OK;
-    if (w->store->folder[0] != '\0') {
-        status = hf_gc_store_path(w->store, "audit", "", "", path, w->err);
+    for (int is_old = 0; status == HF_OK && w->store->folder[0] != '\0' && is_old < 2; is_old++) {
+        status = hf_gc_store_path(w->store, is_old ? "audit.1" : "audit", "", "", path, w->err);
         if (status == HF_OK && access(path, R_OK) == 0)
             status =
                 hf_gc_store_lines(hf_files_folder(), path, tally_line, &tally, &has_audit, w->err);

@@ -224,6 +224,26 @@ static enum hf_status explain(const char *folder, enum hf_status status, struct 
         cause.text, (unsigned)st.st_uid);
 }
 
+/* The new file keeps the mode, because an undo adds names that the old file was closed for. A user who
+ * may not rename the log appends to it. */
+static enum hf_status audit_open(struct hf_gc_store *store, struct hf_error *err)
+{
+    hf_auto_fd int directory = open(store->folder, O_PATH | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);
+    char path[HF_GC_FILES_PATH_MAX + 16];
+    struct stat old;
+    const bool is_rotated = directory >= 0 &&
+                            fstatat(directory, "audit", &old, AT_SYMLINK_NOFOLLOW) == 0 &&
+                            S_ISREG(old.st_mode) && old.st_size > HF_GC_AUDIT_MAX &&
+                            renameat(directory, "audit", directory, "audit.1") == 0;
+
+    snprintf(path, sizeof path, "%s/audit", store->folder);
+    const enum hf_status status =
+        hf_gc_store_file(path, O_WRONLY | O_CREAT | O_APPEND, "a", &store->audit, err);
+    if (status == HF_OK && is_rotated)
+        (void)fchmod(fileno(store->audit), old.st_mode & 0777);
+    return status;
+}
+
 enum hf_status hf_gc_store_open(struct hf_gc_store *store, struct hf_error *err)
 {
     char path[HF_GC_FILES_PATH_MAX + 16];
@@ -239,10 +259,7 @@ enum hf_status hf_gc_store_open(struct hf_gc_store *store, struct hf_error *err)
     status = lock_take(store->lock, path, err);
     if (status == HF_OK)
         status = lock_link_target(store, err);
-    if (status != HF_OK)
-        return status;
-    snprintf(path, sizeof path, "%s/audit", store->folder);
-    return hf_gc_store_file(path, O_WRONLY | O_CREAT | O_APPEND, "a", &store->audit, err);
+    return status == HF_OK ? audit_open(store, err) : status;
 }
 
 void hf_gc_store_abandon(struct hf_gc_store *store)

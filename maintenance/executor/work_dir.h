@@ -5,6 +5,7 @@
  *   replaced/<id>/…     the old content of files that were rewritten in place (file_list.h)
  *   pins/, running/     pins, and the runs that a new pin must not race with (pins.h)
  *   audit               one JSON line for each file that was deleted or restored
+ *   audit.1             the previous audit log
  *   lock                held by the process that changes something
  *
  * Remote storage can neither lock nor append, so its `audit` and `lock` are in a local state
@@ -19,6 +20,9 @@
 #include <jansson.h>
 #include <stdbool.h>
 #include <stdio.h>
+
+/* The next process that takes the lock renames a larger audit log to audit.1. */
+enum { HF_GC_AUDIT_MAX = 64 * 1024 * 1024 };
 
 struct hf_gc_store {
     /* The `.holdfast` with the lock and the audit log, on a mounted file system. "": none. */

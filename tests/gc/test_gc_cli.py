@@ -198,6 +198,23 @@ class Folders(Base):
         self.assertEqual(self.tree(), before)
         self.assertEqual(json.loads(self.gc("status", "-o", "json"))["plans"][0]["state"], "undone")
 
+    def test_a_large_audit_log_is_rotated(self):
+        self.checkpoint(7)
+        audit, previous = self.dir / ".holdfast" / "audit", self.dir / ".holdfast" / "audit.1"
+        for _ in range(2):
+            gone, spared = self.file("shared"), self.file("shared")
+            plan = self.run_gc()["plan"]
+            with open(audit, "ab") as log:
+                log.write((b" " * 1023 + b"\n") * (64 << 10))
+            audit.chmod(0o640)
+            size = audit.stat().st_size
+            self.gc("undo", plan)
+            self.assertEqual((previous.stat().st_size, audit.stat().st_mode & 0o777), (size, 0o640))
+            self.assertEqual([json.loads(line)["action"] for line in audit.read_text().splitlines()], ["undo"] * 2)
+            gone.unlink()
+            spared.unlink()
+        self.assertEqual(sorted(path.name for path in audit.parent.glob("audit*")), ["audit", "audit.1"])
+
     def test_an_id_is_enough_to_undo_a_run(self):
         self.checkpoint(7)
         self.file("shared")
