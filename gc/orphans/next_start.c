@@ -50,6 +50,17 @@ static bool takes_id(const struct hf_start *start, const struct hf_evidence *evi
            hf_verdict_may_derive(evidence->cluster.id, job);
 }
 
+/* For an application, the operator replaces only the directory of the job results. */
+static bool reads_result(const struct hf_start *start, const struct hf_ev_result *result)
+{
+    if (result->folder[0] != '\0')
+        return false;
+    if (result->application && !reads_plan(start, HF_EV_POINTER_APPLICATION))
+        return false;
+    return start->mode != HF_START_OPERATOR_APPLICATION ||
+           (result->application && result->dirty && result->damaged);
+}
+
 /* A result in the shared directory stops its job from running, and a corrupt one stops the
  * JobManager. NULL: there is none that this start would read. */
 static const struct hf_ev_result *result_of(const struct hf_start *start,
@@ -57,10 +68,9 @@ static const struct hf_ev_result *result_of(const struct hf_start *start,
 {
     const struct hf_ev_result *found = NULL;
 
-    for (size_t i = 0; start->mode != HF_START_OPERATOR_APPLICATION && i < evidence->count_result;
-         i++) {
+    for (size_t i = 0; i < evidence->count_result; i++) {
         const struct hf_ev_result *result = &evidence->rows_result[i];
-        if (result->folder[0] == '\0' && strcmp(result->job, job) == 0 &&
+        if (reads_result(start, result) && strcmp(result->job, job) == 0 &&
             (found == NULL || (result->dirty && result->damaged)))
             found = result;
     }
@@ -107,7 +117,8 @@ static enum hf_start_effect job_judge(const struct hf_start *start,
     if (p.newest != NULL)
         snprintf(from, sizeof from, "checkpoint %" PRIu64, p.newest->checkpoint);
     if (result != NULL && result->dirty && result->damaged)
-        snprintf(out, size, "the JobManager would fail on the corrupt result of job %s", job->id);
+        snprintf(out, size, "the JobManager would fail on the corrupt result of %s %s",
+                 result->application ? "application" : "job", job->id);
     else if (result != NULL && has_id)
         snprintf(out, size, "job %s would not run, because a job result records that it has ended",
                  job->id);

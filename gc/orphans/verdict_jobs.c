@@ -333,8 +333,9 @@ static void tell_failing(struct hf_verdict_job *job, const struct hf_verdict_fac
     char checkpoint[2 * SHORT_TEXT] = "no other checkpoint";
 
     if (missing == NULL) {
-        snprintf(job->text, sizeof job->text,
-                 "JobManagers would fail on the corrupt result of job %s", job->id);
+        snprintf(
+            job->text, sizeof job->text, "JobManagers would fail on the corrupt result of %s %s",
+            facts->result != NULL && facts->result->application ? "application" : "job", job->id);
         return;
     }
     if (missing->kind != HF_EV_CHECKPOINT) {

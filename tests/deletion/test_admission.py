@@ -97,6 +97,17 @@ class Admission(Scenario):
         self.expect("admitted", "", resource(), "UPDATE")
         self.expect("admitted", "", resource(), "CREATE", "not-scanned")
 
+    def test_a_corrupt_application_result_stops_every_start_of_flink_2_3(self):
+        self.storage.write(f"{self.storage.ha_directory}/application-result-store/orders/{'e' * 32}_DIRTY.json", b"")
+        self.confirm()
+        corrupt, restored = f"corrupt result of application {'e' * 32}", {"initialSavepointPath": "file:/savepoint"}
+        self.assertIn(corrupt, self.attempt("orphans", "explain", "orders", *self.kubernetes.options).output)
+        for outcome, text, submitted in (("refused", corrupt, resource(version="v2_3")),
+                                         ("refused", corrupt, resource(job=restored, version="v2_3")),
+                                         ("admitted", "", resource(job=restored, version="v2_2")),
+                                         ("admitted", "", resource(version="v2_2"))):
+            self.expect(outcome, text, submitted)
+
     def test_a_large_job_result_is_parsed_or_reported(self):
         for mib, reason in ((2, "corrupt result"), (17, "RESULT_BYTES_MAX")):
             self.storage.write(f"{self.storage.ha_directory}/job-result-store/orders/{JOB_A}_DIRTY.json", b"x" * (mib << 20))
