@@ -94,8 +94,10 @@ static json_t *usage_json(const struct hf_cli *cli, const struct hf_survey *surv
     json_t *answer = json_pack(
         "{s:o, s:o, s:I, s:o, s:o}", "uri", hf_survey_text_json(survey->uri), "totals",
         hf_survey_totals_json(survey), "skipped", (json_int_t)survey->skipped, "not_checked",
-        hf_survey_text_json(hf_text_or(
-            survey->skipped_why, hf_text_or(survey->unread_source.text, survey->not_checked))),
+        hf_survey_text_json(
+            hf_text_or(survey->skipped_why,
+                       hf_text_or(survey->unread_source.text,
+                                  hf_text_or(survey->not_checked, survey->unread_results.text)))),
         "command",
         hf_survey_text_json(
             has_source(cli) && survey->sums[HF_SURVEY_RECLAIMABLE].files > 0 ? command : NULL));

@@ -3,12 +3,14 @@
 #include "base/memory.h"
 #include "cli/common/client.h"
 #include "cli/common/flink_access.h"
+#include "cli/common/ha_sources.h"
 #include "cli/common/installation.h"
 #include "cli/common/output.h"
 #include "cli/common/roots.h"
 #include "maintenance/verify/lineage.h"
 
 #include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
 
 /* The texts point into the lists, which get the clusters' full names. NULL: no memory. */
@@ -45,6 +47,58 @@ static struct hf_survey_known_job *known_jobs(json_t *jobs, json_t *runs, size_t
     return known;
 }
 
+struct stopped_scan {
+    struct hf_cli *cli;
+    struct hf_ha_sources *sources;
+    char namespace_[HF_CLI_CELL_SIZE];
+};
+
+/* The roots cover all namespaces that the user may read. The scan needs only those of `clusters`. */
+static void select_namespace(struct stopped_scan *scan, json_t *clusters)
+{
+    struct hf_orphans_settings *settings = &scan->sources->settings;
+    const char *name;
+    json_t *source;
+
+    json_object_foreach(clusters, name, source)
+    {
+        const size_t size = strcspn(name, "/");
+        if (strcmp(json_string_value(source), "kubernetes") != 0)
+            continue;
+        if (scan->namespace_[0] == '\0') {
+            snprintf(scan->namespace_, sizeof scan->namespace_, "%.*s", (int)size, name);
+            settings->namespace_ = scan->namespace_;
+        }
+        if (strlen(scan->namespace_) != size || strncmp(scan->namespace_, name, size) != 0)
+            settings->namespace_ = NULL;
+        settings->of_context = false;
+    }
+}
+
+static enum hf_status observe_stopped(void *arg, json_t *clusters,
+                                      const struct hf_observation **out, struct hf_error *err)
+{
+    struct stopped_scan *scan = arg;
+    const struct hf_cli_options own = scan->cli->opt;
+
+    scan->cli->opt = hf_installation_sources(scan->cli);
+    enum hf_status status = hf_ha_sources_new(scan->cli, &scan->sources, err);
+    scan->cli->opt = own;
+    if (status != HF_OK)
+        return status;
+    struct hf_ha_sources *sources = scan->sources;
+    sources->settings.only = clusters;
+    sources->settings.skips_running_files = true;
+    sources->settings.skips_yarn = true;
+    select_namespace(scan, clusters);
+    status = hf_orphans_open(&sources->orphans, &sources->settings, err);
+    if (status == HF_OK)
+        status = hf_orphans_observe(&sources->orphans, err);
+    if (status == HF_OK)
+        *out = &sources->orphans.found;
+    return status;
+}
+
 enum hf_status hf_cli_survey(struct hf_cli *cli, struct hf_survey_options options,
                              struct hf_gc_evidence *evidence, struct hf_survey **out,
                              struct hf_error *err)
@@ -77,7 +131,13 @@ enum hf_status hf_cli_survey(struct hf_cli *cli, struct hf_survey_options option
     options.cache = evidence->cache;
     options.is_unclaimed = cli->opt.unclaimed;
     options.registrations = hf_gc_registrations(cli);
-    return hf_survey_run(&options, out, err);
+    struct stopped_scan scan = {.cli = cli};
+    const struct hf_cli_options named = hf_installation_sources(cli);
+    options.observe_stopped = hf_ha_names_kubernetes(&named) ? observe_stopped : NULL;
+    options.observe_arg = &scan;
+    status = hf_survey_run(&options, out, err);
+    hf_ha_sources_close(scan.sources);
+    return status;
 }
 
 void hf_cli_warn_of_order(const char *uri, uint64_t newest_id, uint64_t rival_id)
@@ -110,6 +170,9 @@ int hf_cli_survey_end(const struct hf_survey *survey)
         hf_cli_warn("not checked: %s", survey->not_checked);
     if (survey->unread_source.status != HF_OK)
         hf_cli_warn("not checked: which jobs have ended, because %s", survey->unread_source.text);
+    if (survey->unread_results.status != HF_OK)
+        hf_cli_warn("not checked: whether the suspended jobs have ended: %s",
+                    survey->unread_results.text);
     if (survey->unexplained[0] != '\0')
         hf_cli_warn("jobs are kept because " HF_SURVEY_UNEXPLAINED, survey->unexplained);
     if (survey->skipped == 0)

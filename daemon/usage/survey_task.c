@@ -2,6 +2,7 @@
 
 #include "base/log.h"
 #include "base/mutant.h"
+#include "base/text.h"
 #include "daemon/gc/collect_task.h"
 #include "daemon/gc/root_loader.h"
 #include "daemon/usage/known_jobs.h"
@@ -359,7 +360,8 @@ static void result_write(const struct survey_task *task, struct hf_wire *w)
             .at_ms = s->now_ms, .total = s->total, .count = s->count, .skipped = s->skipped};
         memcpy(m->sums, s->sums, sizeof m->sums);
         memcpy(m->skipped_why, s->skipped_why, sizeof m->skipped_why);
-        memcpy(m->not_checked, s->not_checked, sizeof m->not_checked);
+        hf_text_copy(m->not_checked, sizeof m->not_checked,
+                     hf_text_or(s->not_checked, s->unread_results.text));
     }
     HF_WIRE(w, result);
     if (s == NULL)

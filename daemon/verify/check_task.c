@@ -87,8 +87,8 @@ static void graph_take(const struct hf_check_order *order, struct hf_job_recover
                      order->graph_error.text);
 }
 
-/* A corrupt dirty result becomes the job's obstacle. A JobManager that exits on it starts no JobMaster,
- * so the check of a running job needs no request for it. */
+/* An unreadable result store or a corrupt dirty result becomes the job's obstacle. A JobManager that exits
+ * on such a result starts no JobMaster, so the check of a running job needs no request for it. */
 static enum hf_run_status end_read(struct hf_files_by_uri *places,
                                    const struct hf_check_order *order)
 {
@@ -97,7 +97,8 @@ static enum hf_run_status end_read(struct hf_files_by_uri *places,
                                         .job = r->job,
                                         .graph = order->graph_uri,
                                         .checkpoint = r->handle_uri,
-                                        .is_led = order->absence != HF_ABSENCE_OF_LEADER};
+                                        .is_led = order->absence != HF_ABSENCE_OF_LEADER,
+                                        .checks_dirty_results = r->obstacle.status == HF_OK};
     struct hf_error *blockage = r->obstacle.status == HF_OK ? &r->obstacle : NULL;
     const char *word =
         order->absence != HF_ABSENCE_NONE ? hf_job_result_read(places, &job, blockage) : NULL;

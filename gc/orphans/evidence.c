@@ -357,6 +357,12 @@ const char *hf_evidence_unread_results(const struct hf_evidence *evidence)
         if (!store->application && store->configured && store->unread[0] != '\0')
             return store->unread;
     }
+    for (size_t i = 0; i < evidence->count_failure; i++) {
+        const struct hf_ev_failure *failure = &evidence->rows_failure[i];
+        if (failure->domain == HF_EV_DOMAIN_RESULTS &&
+            strstr(failure->what, "/job-result-store/") != NULL)
+            return failure->why;
+    }
     return NULL;
 }
 

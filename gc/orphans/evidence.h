@@ -545,7 +545,7 @@ enum hf_status hf_evidence_fail(struct hf_evidence *evidence, enum hf_ev_domain 
  * refused. Only then does the absence of a row mean that the thing is not there. */
 bool hf_evidence_knows(const struct hf_evidence *evidence, enum hf_ev_domain domain);
 
-/* Why the configured job result store was not read. NULL: it was, or none is configured. */
+/* Why the job result store was not read. NULL: it was, or it is below a storageDir that was not read. */
 const char *hf_evidence_unread_results(const struct hf_evidence *evidence);
 
 /* When the cluster's newest HA object was created or changed; 0: not known. */

@@ -21,6 +21,15 @@ const char *hf_job_result_of_evidence(const struct hf_evidence *e, const char *j
     return result != NULL ? "unknown" : NULL;
 }
 
+void hf_job_result_check_read(const struct hf_evidence *e, struct hf_error *unread)
+{
+    const char *why = hf_evidence_unread_results(e);
+
+    if (why != NULL)
+        hf_error_set(unread, HF_UNAVAILABLE, "the job results of cluster %.200s were not read: %s",
+                     e->cluster.id, why);
+}
+
 /* Its time shows whether a result is that of an earlier job. False: the time is unknown. */
 static bool add_file(struct hf_evidence *e, struct hf_files_by_uri *places, const char *job,
                      const char *uri)
@@ -37,7 +46,7 @@ static bool add_file(struct hf_evidence *e, struct hf_files_by_uri *places, cons
 }
 
 const char *hf_job_result_read(struct hf_files_by_uri *places, const struct hf_job_pointers *job,
-                               struct hf_error *blockage)
+                               struct hf_error *doubt)
 {
     const char *file = job->graph != NULL ? job->graph : job->checkpoint;
     char storage[HF_EVIDENCE_TEXT_MAX];
@@ -53,14 +62,19 @@ const char *hf_job_result_read(struct hf_files_by_uri *places, const struct hf_j
     hf_evidence_init(&e);
     hf_flink_files_init(&reader, places, NULL);
     reader.only_job = job->job;
-    reader.reads_dirty_results = blockage != NULL;
+    reader.reads_dirty_results = job->checks_dirty_results;
     hf_result_stores_complete(&stores, job->configurations, job->cluster_id, storage);
     if (hf_evidence_set_cluster(&e, &cluster) == HF_OK)
         hf_flink_files_add_results(&reader, &stores, &e);
     if (!job->is_led) /* so that no result counts as still being written */
         hf_evidence_looked(&e, HF_EV_DOMAIN_LEADERS);
-    if (blockage != NULL)
-        (void)hf_evidence_check_dirty_results(&e, blockage);
+    if (hf_result_store_ignores(job->configurations, job->cluster_id, storage, false,
+                                stores.of[0].directory))
+        hf_error_set(doubt, HF_UNAVAILABLE, HF_RESULTS_IGNORED_TEXT, HF_JOB_RESULTS_OPTION,
+                     "cluster", job->cluster_id, storage);
+    hf_job_result_check_read(&e, doubt);
+    if (job->checks_dirty_results)
+        (void)hf_evidence_check_dirty_results(&e, doubt);
     if (e.count_result > 0 && add_file(&e, places, job->job, job->graph) &&
         add_file(&e, places, job->job, job->checkpoint))
         result = hf_job_result_of_evidence(&e, job->job, job->is_led);

@@ -19,13 +19,18 @@ struct hf_job_pointers {
     const char *checkpoint;
     /* A JobManager leads the cluster. */
     bool is_led;
+    bool checks_dirty_results;
     /* As in hf_result_stores_complete. Without one for this cluster, the default store is read. */
     const json_t *configurations;
 };
 
-/* The same for callers without evidence. Blocks. NULL also if the result store cannot be read.
- * `blockage` may be NULL, and receives the error of hf_evidence_check_dirty_results. */
+/* Sets `unread` if the job result store of the evidence could not be read. */
+void hf_job_result_check_read(const struct hf_evidence *e, struct hf_error *unread);
+
+/* hf_job_result_of_evidence for callers without evidence. Blocks. If it returns NULL, `doubt` may
+ * receive the reason why the job could have ended nevertheless, or with `checks_dirty_results` the error
+ * of hf_evidence_check_dirty_results. */
 const char *hf_job_result_read(struct hf_files_by_uri *places, const struct hf_job_pointers *job,
-                               struct hf_error *blockage);
+                               struct hf_error *doubt);
 
 #endif

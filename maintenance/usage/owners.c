@@ -7,7 +7,6 @@
 #include "gc/formats/job_name.h"
 #include "gc/newest.h"
 #include "maintenance/roots/locations.h"
-#include "maintenance/sources/job_result.h"
 #include "maintenance/storage/concurrent.h"
 #include "maintenance/storage/file_source.h"
 
@@ -172,7 +171,8 @@ static enum hf_status place_owner(void *arg, size_t index, struct hf_error *err)
         hf_references_not_checked(references)[0] != '\0')
         p.owner->reaches_further = true;
     hf_references_free(references);
-    if (p.owner->home != NULL || has_directory_of(s, p.owner->roots.at[0].job))
+    p.owner->is_surveyed = p.owner->home != NULL || has_directory_of(s, p.owner->roots.at[0].job);
+    if (p.owner->is_surveyed)
         read_name(s, p.owner);
     return HF_OK;
 }
@@ -294,49 +294,6 @@ static void note_stopped(struct hf_surveying *s, const struct hf_survey_known_jo
         if (known->is_ending)
             s->owners[i].end = HF_SURVEY_ENDING;
     }
-}
-
-/* The roots do not include Flink's job result store, because a result releases no file. */
-static bool has_result(const struct hf_surveying *s, const struct hf_roots *roots)
-{
-    struct hf_job_pointers job = {.job = roots->at[0].job,
-                                  .configurations = s->options->configurations};
-    uint64_t newest = 0;
-
-    for (size_t i = 0; i < roots->count; i++) {
-        const struct hf_root *root = &roots->at[i];
-        if (root->state == HF_ROOT_ACTIVE && strcmp(root->source, "holdfast") == 0)
-            return false;
-        if (root->kind != HF_ROOT_HANDLE || root->uri[0] == '\0')
-            continue;
-        job.cluster_id = strcmp(root->source, "zookeeper") == 0 ? root->cluster
-                                                                : hf_location_name(root->cluster);
-        if (!hf_root_has_checkpoint(root)) {
-            job.graph = root->uri;
-        } else if (root->checkpoint >= newest) {
-            job.checkpoint = root->uri;
-            newest = root->checkpoint;
-        }
-    }
-    return hf_job_result_read(s->options->storages, &job, NULL) != NULL;
-}
-
-static enum hf_status find_end(void *arg, size_t index, struct hf_error *err)
-{
-    const struct hf_surveying *s = arg;
-    struct hf_survey_owner *owner = &s->owners[index];
-    const struct hf_root *root = &owner->roots.at[0];
-
-    (void)err;
-    if (root->kind == HF_ROOT_BORROWER)
-        return HF_OK;
-    if (hf_roots_job_is_deleted(&owner->roots, root->cluster, root->job))
-        owner->end = HF_SURVEY_DELETED;
-    else if (owner->end == HF_SURVEY_MAY_RESUME && !owner->may_run && !owner->is_led &&
-             (owner->home != NULL || has_directory_of(s, root->job)) &&
-             has_result(s, &owner->roots))
-        owner->end = HF_SURVEY_ENDING;
-    return HF_OK;
 }
 
 static void take_known(struct hf_surveying *s, const struct hf_survey_known_job *known)
@@ -474,7 +431,7 @@ enum hf_status hf_survey_identify(struct hf_surveying *s, struct hf_error *err)
         return status;
     for (size_t i = 0; i < s->options->known_count; i++)
         note_stopped(s, &s->options->known[i]);
-    status = hf_concurrent_each(s->owner_count, find_end, s, err);
+    status = hf_survey_find_ends(s, err);
     if (status != HF_OK)
         return status;
     for (size_t i = 0; i < s->owner_count; i++) {

@@ -190,6 +190,8 @@ struct hf_survey {
     const char *unexplained;
     /* The failure of `check_sources`, which has kept jobs from counting as ended. */
     struct hf_error unread_source;
+    /* Why a job that counts as suspended may have ended. It is only reported. */
+    struct hf_error unread_results;
     struct hf_stored_extent extent;
     /* The claims that it has seen (maintenance/roots/borrower_notes.h). */
     json_t *loans;
@@ -226,6 +228,8 @@ struct hf_survey_known_job {
  * JobManager leads its cluster. */
 void hf_survey_known_job_set_state(struct hf_survey_known_job *job, const char *state, bool is_led);
 
+struct hf_observation;
+
 struct hf_survey_options {
     const char *uri;
     /* Must outlive the survey. */
@@ -242,6 +246,11 @@ struct hf_survey_options {
     size_t known_count;
     /* Flink configurations that locate result stores, as in hf_result_stores_complete. May be NULL. */
     const json_t *configurations;
+    /* Scans the clusters on Flink's own HA whose names are the keys of `clusters`, because their workloads
+     * may locate their result stores. The result is borrowed until the survey returns. May be NULL. */
+    enum hf_status (*observe_stopped)(void *arg, json_t *clusters,
+                                      const struct hf_observation **out, struct hf_error *err);
+    void *observe_arg;
     struct hf_registrations registrations;
     /* May be NULL. */
     struct hf_reference_cache *cache;

@@ -58,6 +58,8 @@ struct hf_survey_owner {
     struct hf_surveyed *lender;
     /* It has a writer or an active checkpoint, wherever that is. */
     bool has_directory;
+    /* The survey has found a directory of its own, or one with its job ID. */
+    bool is_surveyed;
     /* It has a checkpoint that is unreadable, or is in neither of these directories. */
     bool reaches_further;
 };
@@ -127,6 +129,8 @@ HF_MUST_USE enum hf_status hf_survey_walk(struct hf_surveying *s, const char *di
 /* Finds the directories. Only with `keeps_files` do they have records. */
 HF_MUST_USE enum hf_status hf_survey_list(struct hf_surveying *s, bool keeps_files,
                                           struct hf_error *err);
+/* Sets each owner's `end`, and `unread_results`. */
+HF_MUST_USE enum hf_status hf_survey_find_ends(struct hf_surveying *s, struct hf_error *err);
 /* Sets each directory's state, cluster and name. */
 HF_MUST_USE enum hf_status hf_survey_identify(struct hf_surveying *s, struct hf_error *err);
 /* Copies the roots with the directory's job ID that can affect it. */

@@ -557,6 +557,45 @@ class StoppedClusters(Agreement):
                     store.add_workload("deployments", "orders", {"args": [f"-D{option}={value}"]})
                     self.assertEqual(described(), expected, self.explain("the workload"))
 
+    def test_usage_and_gc_plan_use_the_result_store_that_recover_uses(self):
+        def described(*options):
+            """The job's state, and the warning's subject."""
+            usage = self.holdfast("usage", self.cp1, *store.options, *options, "-o", "json")
+            plan = self.holdfast("gc", "plan", "--folder", self.cp1, *store.options, *options, "-o", "json")
+            subjects = [[each for each in (messages.CONFIGURATION_NOT_APPLIED, "unmounted", "cannot be determined") if each in result.output] for result in (usage, plan)]
+            self.assertEqual(subjects[0], subjects[1], self.explain("usage and gc plan"))
+            (job,) = self.json("usage", self.cp1, *store.options, *options)["directories"]
+            return job["state"], subjects[0]
+
+        def conf(directory, cluster="orders"):
+            self.storage.write(path := f"{self.sandbox.work}/flink/config.yaml", f"high-availability.cluster-id: {cluster}\n{option}: {directory}".encode())
+            return "--flink-conf", path
+
+        option, results = "job-result-store.storage-path", f"{self.storage.root}/results"
+        for store, _ in self.services():
+            self.store_job(store, "orders", JOB_A, self.checkpoint(f"{self.cp1}/{JOB_A}", 5))
+            self.clock.advance(wall=MINUTE)
+            self.storage.write(f"{results}/{JOB_A}_DIRTY.json", b'{"result": {"application-status": "CANCELED"}}')
+            self.assertEqual(described(), ("suspended", []))
+            self.assertEqual(described(*conf(results)), ("ending", []))
+            self.assertEqual(described(*conf(f"{results}/unmounted")), ("suspended", ["unmounted"]))
+            self.assertIn("unmounted", self.json("usage", self.cp1, *store.options, *conf(f"{results}/unmounted"))["not_checked"])
+            self.assertEqual(described(*conf(results, "billing")), ("suspended", [messages.CONFIGURATION_NOT_APPLIED]))
+            if store is self.kubernetes:
+                for value, expected in (results, ("ending", [])), ("$(UNKNOWN)", ("suspended", ["cannot be determined"])):
+                    store.add_workload("deployments", "orders", {"args": [f"-D{option}={value}"]})
+                    self.assertEqual(described(), expected, self.explain("the workload"))
+
+    def test_an_unreadable_default_result_store_is_not_checked(self):
+        for store, source in self.services():
+            self.store_job(store, "orders", JOB_A, self.checkpoint(f"{self.cp1}/{JOB_A}", 5))
+            os.makedirs(parent := f"{self.storage.ha_directory}/job-result-store")
+            os.symlink("orders", f"{parent}/orders")  # a loop is unreadable for root too
+            self.assertEqual(self.json("recover", "orders", *source)["outcome"], "not checked", self.explain("recover"))
+            self.assertEqual(self.holdfast("checkpoints", "verify", "-A", *store.options).code, 8, self.explain("verify"))
+            self.assertIn("job-result-store/orders", self.json("usage", self.cp1, *store.options)["not_checked"], self.explain("usage"))
+            os.remove(f"{parent}/orders")
+
     def test_a_corrupt_dirty_result_blocks_the_cluster(self):
         def answers(*options):
             """The exit codes of the commands, which name the file if they fail."""
@@ -635,6 +674,10 @@ class StoppedClusters(Agreement):
             self.assertEqual(recovery(), ("not checked", True), self.explain(kind))
             self.storage.remove(path)
             self.assertEqual(recovery(), ("restorable", False), self.explain(kind))
+        os.makedirs(f"{self.storage.ha_directory}/job-result-store", exist_ok=True)
+        os.symlink("orders", path := f"{self.storage.ha_directory}/job-result-store/orders")
+        self.assertEqual(recovery(), ("not checked", True), self.explain("an unreadable result store"))
+        os.remove(path)
 
     def test_the_daemon_reads_the_result_of_a_job_in_server_mode(self):
         def described():
