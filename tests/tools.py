@@ -32,7 +32,7 @@ TOOLS = {
                           script("tests/orphans/test_orphans_kills.py"), "",
                           "ARGS: --kills N --seed N; kill -9 during clean-up and undo of HA metadata"),
     "benchmarks": Suite("benchmarks", "benchmarks", "tool", "release", "exit", 4 * 3600,
-                        script("tests/bench/measure.py"), "java nftables venv",
+                        script("tests/bench/measure.py"), "java nftables venv pods root",
                         "ARGS: --resume --render; runs all benchmarks and writes docs/benchmarks.md; needs root and an idle machine"),
     "bench": Suite("bench", "bench", "tool", "release", "exit", 4 * 3600,
                    script("tests/bench/bench.py"), "java",

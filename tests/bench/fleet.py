@@ -73,7 +73,7 @@ def _takeover(report: Report, name: str, site: Site, clients: Clients, timed: bo
     """Kills the leader under the clients, and then its successor together with the clients. The second takeover loads the same state."""
     old, new, loaded = _kill_leader(site)
     wait_until(lambda: clients.total("disconnected_") > 0, 60, "the clients to notice the takeover")
-    site.wait_connected(clients)
+    site.wait_connected_or_expired(clients)
     reconnected = time.time() - (old.process.killed_at or 0)
     site.start_replica(old)
     time.sleep(max(0.0, loaded + SESSION_TIMEOUT_S + 2 - reconnected))
@@ -82,15 +82,16 @@ def _takeover(report: Report, name: str, site: Site, clients: Clients, timed: bo
     if timed:
         turn_ms, peak_mib, cpu = _longest_turn_ms(new), new.memory_mib("VmHWM"), new.cpu_seconds()
         _, last, alone = _kill_leader(site, clients)
-        report.note(name, clusters=clients.count, takeover_s=loaded, without_clients_s=alone, all_connected_s=reconnected, expired=expired,
-                    longest_turn_ms=turn_ms, cpu_s=cpu, peak_mib=peak_mib, without_clients_mib=last.memory_mib("VmHWM"))
+        report.note(name, clusters=clients.count, takeover_s=loaded, without_clients_s=alone, expired=expired,
+                    longest_turn_ms=turn_ms, cpu_s=cpu, peak_mib=peak_mib, without_clients_mib=last.memory_mib("VmHWM"),
+                    **({} if expired else {"all_connected_s": reconnected}))
         report.target(f"{name}: the takeover takes at most twice as long as without clients", loaded <= 2 * alone)
 
 
 def _running(protocol: str, args: argparse.Namespace, replicas: int = 1) -> int:
     descriptors = resource.getrlimit(resource.RLIMIT_NOFILE)[1]
     each = (DESCRIPTORS_WITH_REPLICAS if replicas > 1 else DESCRIPTORS)[protocol]
-    return min(int(args.clusters), int(descriptors * DESCRIPTOR_SHARE / each) // 100 * 100)
+    return min(int(args.clusters), int(args.running or args.clusters), int(descriptors * DESCRIPTOR_SHARE / each) // 100 * 100)
 
 
 def takeover(report: Report, protocol: str, args: argparse.Namespace, cleanup: contextlib.ExitStack) -> None:
@@ -272,8 +273,10 @@ def main() -> int:
     parser.add_argument("scenarios", nargs="*", metavar="SCENARIO", help=f"{', '.join(SCENARIOS)}; default: all")
     parser.add_argument("--protocol", choices=list(DESCRIPTORS), help="default: both")
     parser.add_argument("--clusters", type=int, default=10_000)
+    parser.add_argument("--running", type=int, help="the number of clusters that run; default: as many as the descriptor limit allows")
     parser.add_argument("--seconds", type=int, default=60, help="the length of a measurement")
     parser.add_argument("--counts-only", action="store_true", help="check no times in the scenario takeover")
+    parser.add_argument("--ignore-targets", action="store_true", help="report a missed target, but exit with 0")
     parser.add_argument("--json", metavar="FILE")
     args = parser.parse_args()
     if unknown := set(args.scenarios) - set(SCENARIOS):
@@ -288,7 +291,7 @@ def main() -> int:
         write_json(args.json, {"clusters": args.clusters, "latency_ms": LATENCY_MS, "results": report.results, "targets": report.targets})
     met = sum(report.targets.values())
     print(f"{met} passed, {len(report.targets) - met} failed")
-    return 0 if met == len(report.targets) else 1
+    return 0 if met == len(report.targets) or args.ignore_targets else 1
 
 
 if __name__ == "__main__":

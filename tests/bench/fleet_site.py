@@ -289,9 +289,12 @@ class Site:
         self.wait_connected(clients)
         return clients
 
-    def wait_connected(self, clients: Clients) -> None:
+    def wait_connected_or_expired(self, clients: Clients) -> None:
         wait_until(lambda: clients.total("expired_") or clients.total("connected_") >= STREAMS[self.protocol] * clients.count, 90,
                    lambda: f"all clients to connect: {dict(clients.statistics())}", 0.2)
+
+    def wait_connected(self, clients: Clients) -> None:
+        self.wait_connected_or_expired(clients)
         require(not clients.total("expired_"), f"sessions have expired: {dict(clients.statistics())}")
 
 

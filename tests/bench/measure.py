@@ -28,6 +28,7 @@ BUSY_CORES_MAX = 0.15
 IDLE_WAIT_S = 60
 
 _LATENCY = ("tests.faults.latency", "--ignore-targets")
+_FLEET = ("tests.bench.fleet", "--ignore-targets", "--running", "1000")
 _PEERS = "kubernetes-short,kubernetes,zookeeper-short,zookeeper"
 #: Name in the results -> module and arguments. Faults that end with a timeout vary little and take long, so they are repeated less often.
 PARTS: dict[str, tuple[str, ...]] = {
@@ -40,6 +41,12 @@ PARTS: dict[str, tuple[str, ...]] = {
     "stores": ("tests.bench.stores", "--store=file", "--store=s3", "--store=hdfs", "--seconds", "3", "--jobs", "10000"),
     "gc": ("tests.bench.gc", "--parse-mb", "500", "--files", "100000", "--objects", "20000"),
     "orphans": ("tests.orphans.scan", "--objects", "4000"),
+    "pod operations": ("tests.bench.pods", "plugin:rollout*10,dns-outage", "server:rollout*5"),
+    # Each trial has its own application, because the kubelet delays every further restart of a container.
+    "pod crash": ("tests.bench.pods", *("plugin-1:kill", "kubernetes-1:kill") * 3),
+    "pod faults": ("tests.bench.pods", "plugin:lost-node*3,drain*3", "kubernetes:lost-node*3,drain*3"),
+    "fleet takeover": (*_FLEET, "takeover", "quarter-core"),
+    "fleet requests": (*_FLEET, "bill", "latency"),
 }
 
 

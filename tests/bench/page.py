@@ -6,6 +6,7 @@ import re
 from collections.abc import Sequence
 from pathlib import Path
 
+from tests.bench import fleet_tables, pod_tables
 from tests.bench.plot import Bar, bar_charts
 from tests.bench.tables import Results, number, spread, table
 from tests.lib.paths import ROOT
@@ -107,6 +108,6 @@ def rendered() -> dict[Path, str]:
     results = json.loads(RESULTS.read_text("utf-8"))
     regions = {"machine": machine(results), "failover": failover_table(results), "commits": commit_table(results), "sessions": session_table(results),
                "replicas": replica_table(results), "stores": store_table(results), "restart": restart_table(results), "gc": gc_table(results),
-               "orphans": orphan_table(results),
+               "orphans": orphan_table(results), **pod_tables.regions(results), **fleet_tables.regions(results),
                **{f"{cell['row']}/{cell['column']}": f"{number(cell['median_job_runs_s'])} s" for cell in failovers(results)}}
     return {PLOT: plot(results), **{path: REGION.sub(lambda found: found[1] + regions[found[2]] + found[3], path.read_text("utf-8")) for path in PAGES}}

@@ -14,7 +14,7 @@ from tests.pods import faults, site
 
 #: CASE is SERVICE:FAULT[*COUNT],... A service with the suffix -1 has one JobManager.
 DEFAULT = ("plugin:rollout*30,dns-outage,drain*3,lost-node*3,kill-both,oom-kill,forced-deletion,address-reuse", "server:rollout*10,kill-both",
-           "kubernetes:drain*3,lost-node*3,kill-both", "plugin-1:kill*3", "kubernetes-1:kill*3")
+           "kubernetes:drain*3,lost-node*3,kill-both", *("plugin-1:kill", "kubernetes-1:kill") * 3)
 
 
 def parse(case: str) -> tuple[str, list[str]]:
