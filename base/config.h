@@ -430,9 +430,9 @@ enum {
       3600 * HF_SEC, "Time after which a leader that has not renewed its Lease is replaced.")      \
     X(MSEC, kubernetes_renew_deadline, "election.kubernetes.renew-deadline", 10 * HF_SEC, 100,     \
       3600 * HF_SEC,                                                                               \
-      "Time after which a leader that cannot renew its Lease steps down. Must be shorter than "    \
-      "the lease duration; the difference is the margin for clock drift. An API request times "    \
-      "out after a third of this time.")                                                           \
+      "Time after which a leader that cannot renew its Lease stops relying on it, and polls "      \
+      "the store for a successor. Must be shorter than the lease duration; the difference is the " \
+      "margin for clock drift. An API request times out after a third of this time.")              \
     X(MSEC, kubernetes_retry_period, "election.kubernetes.retry-period", 2 * HF_SEC, 100,          \
       600 * HF_SEC,                                                                                \
       "Interval between Lease renewals. The renew deadline must be at least 1.2 times this "       \
@@ -496,7 +496,9 @@ enum {
       "Maximum request rate per client address; further requests are delayed. A TLS handshake "    \
       "or a 401 response counts as 50 requests. Raise it behind a proxy. 0 means no limit.")       \
     X(BYTES, bodies_max, "limit.bodies", 256 * HF_MIB, HF_MIB, 65536 * HF_MIB,                     \
-      "Maximum total size of the JSON request bodies in memory.")                                  \
+      "Maximum total size of the JSON request bodies in memory. Uploads of job graphs have a "     \
+      "second budget of this size, in which each upload counts with up to 8 MiB. The last tenth "  \
+      "of each budget is reserved for small namespaces.")                                          \
     X(UINT, requests_max, "limit.requests", 50000, 8, 10000000,                                    \
       "Maximum number of requests that wait for the store. If not set, it is at least "            \
       "limit.connections.")                                                                        \
@@ -714,10 +716,10 @@ enum {
       "Time window in which events such as leader changes, lost sessions and job restarts are "    \
       "counted.")                                                                                  \
     X(UINT, alerts_leader_changes, "alerts.leader-changes", 3, 1, 15,                              \
-      "Number of changes of the leading replica that triggers the leader-changes alert.")          \
+      "Number of changes of the leading replica above which the leader-changes alert fires.")      \
     X(UINT, alerts_jobmanager_changes, "alerts.jobmanager-changes", 3, 1, 15,                      \
-      "Number of changes of a cluster's leading JobManager that triggers the "                     \
-      "jobmanager-flapping alert.")                                                                \
+      "Number of changes of a cluster's leading JobManager above which the "                       \
+      "jobmanager-flapping alert fires.")                                                          \
     X(UINT, alerts_sessions_lost, "alerts.sessions-lost", 50, 1, 1000000,                          \
       "Number of sessions, ended by a timeout or a closed connection, that triggers the "          \
       "session-churn alert.")                                                                      \

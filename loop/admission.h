@@ -48,7 +48,7 @@ enum {
     HF_ADMISSION_TENANTS = 16384,
 };
 
-/* Embedded in a connection. The fields are private, except for reading `rank`. */
+/* Embedded in a connection. The fields are private, except for reading `rank` and `tenant`. */
 struct hf_ticket {
     LIST_ENTRY(hf_ticket) link;
     /* Closes the connection. The ticket has been released. */

@@ -6,6 +6,7 @@
 
 #include "base/closed.h"
 #include "loop/pacer.h"
+#include "rpc/http/body_budget.h"
 #include "rpc/http/http_server.h"
 
 #include <llhttp.h>
@@ -101,8 +102,9 @@ struct hf_http_exchange {
     uint64_t body_size;
     /* Bytes of headers after a chunked body. They are dropped, but count against head_bytes_max. */
     size_t trailer_size;
-    /* The body of HF_BODY_COLLECT. Counts in the server's bodies_bytes. */
+    /* The body of HF_BODY_COLLECT. */
     struct hf_buf body;
+    struct hf_body_share share;
     void (*on_body)(struct hf_http_exchange *req, struct hf_buf *body);
     void (*on_piece)(struct hf_http_exchange *req, struct hf_bytes piece);
     void (*on_end)(struct hf_http_exchange *req);
@@ -221,8 +223,9 @@ struct hf_http_server {
     /* Of new connections, and during a takeover also of handshakes. */
     struct hf_pacer pacer;
     bool is_accept_paced; /* a connection waits at the listener for the pacer */
-    /* Of all collected bodies, for the limit bodies_bytes_max. */
-    uint64_t bodies_bytes;
+    /* Separate, so that uploads of job graphs cannot block commits. */
+    struct hf_body_budget collected;
+    struct hf_body_budget streamed;
     /* Takes a connection for which there is no memory, only to close it at once. */
     uv_tcp_t turned_away;
     /* `turned_away` is in use until libuv has closed it. */

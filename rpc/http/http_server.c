@@ -45,6 +45,9 @@ enum {
     SHAKE_SIZE = 4 * 1024,
     /* Unread bytes of an event stream before its connection is closed. */
     STREAM_BYTES_MAX = 256 * 1024,
+    /* How much of a streamed body counts for limit.bodies: the part that an object store buffers by
+     * default. */
+    STREAM_PART_SIZE = 8 * 1024 * 1024,
     /* How exact the time-outs are. */
     SWEEP_MS = 250,
     ACCEPTS_PER_TURN = 64,
@@ -93,7 +96,7 @@ static void conn_idles(struct hf_http_conn *conn)
  * days, and need none of it. */
 static void request_forget_head(struct hf_http_exchange *req)
 {
-    req->conn->server->bodies_bytes -= req->body.size;
+    hf_body_share_release(&req->share);
     hf_buf_release(&req->body);
     hf_buf_release(&req->head);
     hf_free(req->headers);
@@ -825,21 +828,23 @@ static int on_headers_complete(llhttp_t *parser)
 /* A piece of the body for a handler that has asked for it. */
 static int body_take(struct hf_http_conn *conn, const char *data, size_t size)
 {
-    struct hf_http_server *server = conn->server;
+    const uint64_t limit = conn->server->options.config->bodies_max;
+    const uint64_t part = limit / 10 < STREAM_PART_SIZE ? limit / 10 : STREAM_PART_SIZE;
     struct hf_http_exchange *req = conn->req;
 
     req->body_size += size;
     if (req->body_size > req->body_limit)
         return parser_refuse(conn, 413, "the body exceeds the size limit of this route");
-    if (req->mode == HF_BODY_STREAM) {
+    const bool is_stream = req->mode == HF_BODY_STREAM;
+    if (!hf_body_share_grow(&req->share, is_stream && req->body_size > part ? part : req->body_size,
+                            limit))
+        return parser_refuse(conn, 429,
+                             "too many request bodies are being received at once; retry, or raise "
+                             "limit.bodies");
+    if (is_stream)
         req->on_piece(req, (struct hf_bytes){(const uint8_t *)data, size});
-        return 0;
-    }
-    if (server->bodies_bytes + size > server->options.config->bodies_max)
-        return parser_refuse(conn, 429, "too many request bodies are being received at once");
-    if (!hf_buf_append(&req->body, data, size))
+    else if (!hf_buf_append(&req->body, data, size))
         return parser_refuse(conn, 503, "out of memory");
-    server->bodies_bytes += size;
     return 0;
 }
 
@@ -902,6 +907,8 @@ static void body_ask(struct hf_http_exchange *req, enum hf_body_mode mode, uint6
         body_end(req);
         return;
     }
+    req->share.budget = mode == HF_BODY_STREAM ? &conn->server->streamed : &conn->server->collected;
+    req->share.tenant = conn->ticket.tenant;
     if ((conn->parser.flags & F_CONTENT_LENGTH) != 0 &&
         conn->parser.content_length > req->body_limit) {
         conn->refuse_code = 413;

@@ -1,13 +1,15 @@
 """What one team may keep in the store, and that the others do not feel it when that is used up."""
 import os
 import re
+import select
+import socket
 import time
 import unittest
 
 from tests.gc.test_gc_cli import JOB
 from tests.lib.failure import wait_until
 from tests.rpc.harness import BOUND_S, JobManager
-from tests.security.test_teams import Teams
+from tests.security.test_teams import TOKENS, Teams
 
 MIB = 1 << 20
 BINARY = {"Content-Type": "application/octet-stream"}
@@ -50,6 +52,41 @@ class Quotas(Teams):
         for job in taken[:4]:
             self.assertEqual(ours.call("POST", f"/results/{job}/clean", {"keep": False})[0], 200)
         self.assertEqual(self.session("ours", "a", "new")[0], 200)
+
+    def stall(self, jm, method, path, content_type, sizes):
+        """Sends so many bytes of a longer body on one connection each. Returns the connections that were not refused, with their sizes."""
+        held = {}
+        for size in sizes:
+            link = socket.create_connection(("127.0.0.1", self.daemon.port), timeout=BOUND_S)
+            self.addCleanup(link.close)
+            link.sendall(f"{method} {jm.base}{path} HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer {TOKENS['ours']}\r\nHoldfast-Session: {jm.sid}\r\n"
+                         f"Holdfast-Fence: {jm.fence}\r\nContent-Type: {content_type}\r\nContent-Length: {MIB}\r\n\r\n".encode() + b" " * size)
+            held[link] = size
+
+        def fits():
+            for link in select.select(list(held), [], [], 0)[0]:
+                self.assertTrue(link.recv(4096).startswith(b"HTTP/1.1 429"))
+                del held[link]
+            return sum(held.values()) <= MIB
+        wait_until(fits, BOUND_S, "the refusal of the bodies above limit.bodies")
+        return held
+
+    def test_unfinished_requests_of_one_team_do_not_block_the_commits_of_another(self):
+        self.begin(limit_bodies="1MiB", timeout_body="10min")
+        ours, theirs = self.job_manager("ours", "a"), self.job_manager("theirs", "b")
+        self.stall(ours, "PUT", f"/results/{JOB}", "application/json", [MIB // 64] * 70)
+        self.assertEqual(self.commit(theirs, 1, f"file:{self.job}/chk-1")[0], 200)
+        self.assertEqual(self.session("theirs", "b", "orders")[0], 200)
+
+    def test_unfinished_uploads_are_limited_and_block_neither_commits_nor_other_teams(self):
+        self.begin(limit_bodies="1MiB", timeout_body="10min")
+        ours, theirs = self.job_manager("ours", "a"), self.job_manager("theirs", "b")
+        held = self.stall(ours, "PUT", f"/graphs/{JOB}", BINARY["Content-Type"], [MIB // 64] * 70)
+        self.assertEqual(theirs.call("PUT", f"/graphs/{JOB}", b"x" * 3 * MIB, BINARY)[0], 200)
+        self.assertEqual(self.commit(ours, 1, f"file:{self.job}/chk-1")[0], 200)
+        for link in held:
+            link.close()
+        wait_until(lambda: ours.call("PUT", f"/graphs/{JOB}", b"x" * 50000, BINARY)[0] == 200, BOUND_S, "the room of the closed connections")
 
     def test_job_graphs_clusters_and_sessions_have_limits_too(self):
         self.begin(**{"limit_namespace_graphs": "10KiB", "limit_namespace_clusters": 2, "limit_namespace_sessions": 3})
