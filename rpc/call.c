@@ -16,6 +16,7 @@
 
 #include "base/log.h"
 #include "base/memory.h"
+#include "rpc/query_check.h"
 #include "rpc/rpc_state.h"
 #include "store/observed.h"
 
@@ -611,7 +612,8 @@ static bool call_check(struct hf_call *call)
     call->audited = is_by_hand(call);
     if ((route->flags & HF_ROUTE_LEADER) != 0 && !call->service->ops->leads(call->service))
         return hf_call_refuse(call, HF_NOT_LEADER, "this replica is not the leader");
-    if (!params_check(call, route) || ((route->flags & HF_ROUTE_FENCED) != 0 && !fence_parse(call)))
+    if (!params_check(call, route) || !hf_query_check(call) ||
+        ((route->flags & HF_ROUTE_FENCED) != 0 && !fence_parse(call)))
         return false;
     if ((route->flags & HF_ROUTE_BODY) != 0 && !content_type_is(type, "application/json"))
         return hf_call_refuse(call, HF_WRONG_TYPE, "Content-Type must be application/json");

@@ -182,7 +182,8 @@ bool hf_call_reason(struct hf_call *call, const char **out_reason);
 bool hf_call_query(const struct hf_call *call, const char *name, char *out, size_t size);
 /* Whether the query has name=true. */
 bool hf_call_query_true(const struct hf_call *call, const char *name);
-/* A parameter as a number: `absent` when it is missing or not a decimal number, at most `max`. */
+/* A parameter as a number: `absent` when it is missing or empty, at most `max`. List the names for this
+ * function and the previous one in rpc/query_check.c. */
 uint64_t hf_call_query_number(const struct hf_call *call, const char *name, uint64_t absent,
                               uint64_t max);
 

@@ -1,5 +1,6 @@
 """Lists, summaries and metrics that take several turns of the event loop, on both protocols."""
 import json
+import re
 import socket
 import subprocess
 import tempfile
@@ -11,6 +12,7 @@ from tests.lib.door import Door
 from tests.lib.failure import wait_until
 from tests.lib.flink_ha import Znodes
 from tests.lib.leftovers import connection_info
+from tests.lib.paths import ROOT
 from tests.lib.zookeeper_client import Client
 from tests.rpc.harness import Daemon, JobManager, Stream, request
 
@@ -51,6 +53,25 @@ class Plugin(unittest.TestCase):
         code, answer, _ = self.daemon.call("GET", path)
         self.assertEqual(code, 200, answer)
         return answer
+
+    def test_a_malformed_number_or_switch_is_refused(self):
+        for path in ("usage?directory=s3://bucket/flink", "usage?after=x", "audit?after=-1", "audit?newest=ten", "jobs?limit=1e3", "jobs?failed=True",
+                     "clusters?limit=5&counts", "jobs/summary?offset=%zz", "jobs?limit=" + "9" * 40):
+            code, answer, _ = self.daemon.call("GET", f"/v1/{path}")
+            self.assertEqual((code, answer.get("status")), (400, "INVALID"), path)
+        for query in "limit=", "failed=False&&limit=500", "failed=0", "limits=x&=":
+            self.assertEqual(names(self.get(f"/v1/jobs?{query}")["jobs"]), names(self.get("/v1/jobs")["jobs"]))
+
+    def test_a_misspelled_trash_switch_deletes_nothing(self):
+        manager, job = self.managers[0], f"/jobs/{0:032x}"
+        for value in "=1", "=True", "=yes", "":
+            self.assertEqual(manager.call("DELETE", f"{job}?trash{value}")[0], 400)
+        self.assertEqual(len(manager.call("GET", f"{job}/checkpoints")[1]["checkpoints"]), 1)
+
+    def test_each_number_and_switch_of_the_handlers_is_checked(self):
+        source = "".join(path.read_text("utf-8") for path in (ROOT / "rpc").rglob("*.c"))
+        for function, kind in ("number", "NUMBER"), ("true", "SWITCH"):
+            self.assertEqual(set(re.findall(rf'hf_call_query_{function}\([^,]+,\s*"(\w+)"', source)), set(re.findall(rf'"(\w+)", {kind},', source)))
 
     def test_a_filter_finds_exactly_its_clusters(self):
         for field in ("clusters", "leaders", "jobs"):

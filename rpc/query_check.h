@@ -1,0 +1,11 @@
+/* rpc/query_check.h: rejects malformed numbers and switches in a query. A handler would take them for
+ * absent, so that ?trash=1 would delete permanently. */
+#ifndef HF_RPC_QUERY_CHECK_H
+#define HF_RPC_QUERY_CHECK_H
+
+#include "rpc/call.h"
+
+/* For a call with a route. False: the call has been refused. */
+bool hf_query_check(struct hf_call *call);
+
+#endif
