@@ -379,7 +379,7 @@ const struct hf_cli_command hf_command_checkpoints_delete = {
         "DIR is the path or URI of the checkpoint. Shared files remain until the next `gc run`. "
         "A checkpoint that a job retains for recovery is refused, and so is CLUSTER JOB ID. The "
         "newest checkpoint of a job requires --ended, unless the job's HA service is named. If DIR "
-        "is a job's mirror-… directory, all its restore points move to the trash; that requires "
+        "is a job's mirror-* directory, all its restore points move to the trash; that requires "
         "--ended, and is refused if a job uses them.",
     .run = run_delete,
     .options = HF_CLI_CHECKPOINT_OPTIONS HF_CLI_HA_SOURCE

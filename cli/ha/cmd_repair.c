@@ -272,6 +272,21 @@ static enum hf_status repair_carry_out(struct command *c, struct hf_error *err)
     return status == HF_OK ? hf_repair_run(&c->repair, c->evidence, err) : status;
 }
 
+/* Whether the job loses its newest checkpoint. */
+static bool falls_back(const json_t *repair)
+{
+    const json_int_t keep = hf_json_int(repair, "keep");
+    const json_t *broken;
+    size_t i;
+
+    json_array_foreach(json_object_get(repair, "broken"), i, broken)
+    {
+        if (keep > 0 && hf_json_int(broken, "id") > keep)
+            return true;
+    }
+    return false;
+}
+
 static bool confirm(struct command *c, const char *action, const char *warning, int *out_code)
 {
     char scope[HF_HA_SCOPE_SIZE];
@@ -285,6 +300,10 @@ static bool confirm(struct command *c, const char *action, const char *warning, 
     json_array_foreach(c->repair.repairs, i, repair)
     {
         change.count += json_array_size(json_object_get(repair, "broken"));
+        if (falls_back(repair))
+            change.warnings[1] =
+                "a job that resumes from an older checkpoint repeats its output since then, even "
+                "to an exactly-once sink; see docs/guides/restore-a-job.md#start-the-job";
     }
     return hf_cli_confirm(c->cli, &change, out_code);
 }

@@ -292,11 +292,16 @@ static int drill_replicas(struct hf_cli *cli)
              " sessions) hands over to a standby. Clients keep their sessions. If no standby takes "
              "over, the replica resumes after 3 s",
              name, hf_json_int(before, "epoch"), hf_json_int(before, "sessions"));
+    const char *restarts =
+        json_object_get(before, "door") != NULL
+            ? "jobs on the ZooKeeper-compatible endpoint can restart, unless they set "
+              "high-availability.zookeeper.client.tolerate-suspended-connections"
+            : NULL;
     const struct hf_cli_change change = {.action = "Fail over",
                                          .count = 1,
                                          .unit = "replica",
                                          .scope = hf_cli_text(before, "leader", "-"),
-                                         .warnings = {warning}};
+                                         .warnings = {warning, restarts}};
     return hf_cli_confirm(cli, &change, &code) ? replicas_run(cli, before)
                                                : not_started(cli, code, "replicas", name);
 }
@@ -546,9 +551,10 @@ const struct hf_cli_command hf_command_drill = {
     .args = "[CLUSTER]",
     .summary = "Cause a failover and measure it",
     .description =
-        "Without CLUSTER, the leading replica of holdfastd hands over to a standby, and jobs are "
-        "not interrupted. With CLUSTER, the session of its leading JobManager is ended, and its "
-        "jobs restart from their latest checkpoints.",
+        "Without CLUSTER, the leading replica of holdfastd hands over to a standby, and jobs on "
+        "the plugin are not interrupted. Jobs on the ZooKeeper-compatible endpoint can restart. "
+        "With CLUSTER, the session of its leading JobManager is ended, and its jobs restart from "
+        "their latest checkpoints.",
     .run = run_drill,
     .options = HF_CLI_DAEMON "namespace quiet",
     .outputs = "json",

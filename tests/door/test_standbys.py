@@ -142,6 +142,11 @@ class Replicated(unittest.TestCase):
 
 
 class Standbys(Replicated):
+    def test_a_drill_warns_that_jobs_can_restart(self):
+        done = subprocess.run([BUILD / "cli" / "holdfast", "drill", "--dry-run", "--endpoint", f"http://{self.leader.address}"],
+                              capture_output=True, text=True, timeout=60, check=True)
+        self.assertIn("tolerate-suspended-connections", done.stderr)
+
     def test_connections_outlive_a_killed_leader_and_each_write_is_done_once(self):
         self.write_through(self.kill, 3)
 
