@@ -403,6 +403,11 @@ enum hf_workload hf_scanner_workload(const struct hf_scanner *scanner,
     return hf_workloads_get(scanner->workloads, cluster);
 }
 
+json_t *hf_scanner_result_stores(const struct hf_scanner *scanner, const char *cluster_path)
+{
+    return hf_workloads_result_stores(scanner->workloads, cluster_path);
+}
+
 /* If a watch cannot be opened, the daemon still starts and runs the periodic scans. */
 static void watch_open(uv_loop_t *loop, struct hf_scanner *scanner, const char *namespace_)
 {

@@ -30,6 +30,7 @@ void hf_scanner_begin_round(struct hf_scanner *scanner);
 void hf_scanner_note_leaderless(struct hf_scanner *scanner, const struct hf_job_cluster *cluster);
 enum hf_workload hf_scanner_workload(const struct hf_scanner *scanner,
                                      const struct hf_job_cluster *cluster);
+json_t *hf_scanner_result_stores(const struct hf_scanner *scanner, const char *cluster_path);
 
 /* New reference: the body of GET /v1/orphans. NULL: no memory. */
 json_t *hf_scanner_report(const struct hf_scanner *scanner);

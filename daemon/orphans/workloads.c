@@ -6,6 +6,7 @@
  *   noted             see hf_workloads_expire
  *   state, state_ms   an enum hf_workload, and the start of the scan that found it
  *   wanted_ms         since when the cluster should have a leader; NEVER_MS: it should not
+ *   result_stores     in server mode, as hf_result_stores_json returns them
  *   answer            only in the task's copy: UNKNOWN, SUSPENDED or STARTING */
 #include "daemon/orphans/workloads.h"
 
@@ -13,6 +14,7 @@
 #include "base/log.h"
 #include "loop/clock.h"
 #include "maintenance/sources/flink_kubernetes.h"
+#include "maintenance/sources/result_stores.h"
 #include "rpc/jobs/cluster_workload.h"
 #include "store/events.h"
 
@@ -41,11 +43,17 @@ static void number_set(json_t *entry, const char *key, uint64_t number)
 
 /* ---------------------------------------------------------------------------- the table */
 
+static const char *key_of(enum hf_job_source source, const char *cluster_path, char key[KEY_SIZE])
+{
+    snprintf(key, KEY_SIZE, "%u%s", (unsigned)source, cluster_path);
+    return key;
+}
+
 /* Borrowed. NULL: the cluster has no valid entry. */
 static json_t *entry_find(const json_t *table, const struct hf_job_cluster *c, char key[KEY_SIZE])
 {
-    snprintf(key, KEY_SIZE, "%u%s", (unsigned)c->source, c->ref.path);
-    json_t *entry = json_object_get(table, key);
+    json_t *entry = json_object_get(table, key_of(c->source, c->ref.path, key));
+
     return entry != NULL &&
                    number_of(entry, "changed_ms") == hf_events_leader_changed_ms(c->ks, c->ref.path)
                ? entry
@@ -112,6 +120,14 @@ enum hf_workload hf_workloads_get(const json_t *table, const struct hf_job_clust
                : HF_WORKLOAD_UNKNOWN;
 }
 
+json_t *hf_workloads_result_stores(const json_t *table, const char *cluster_path)
+{
+    char key[KEY_SIZE];
+
+    return json_object_get(json_object_get(table, key_of(HF_SOURCE_ZOOKEEPER, cluster_path, key)),
+                           "result_stores");
+}
+
 /* Only a scan that began after the grace period makes a cluster overdue, because the workload may have
  * been suspended since an earlier one. */
 void hf_workloads_update(json_t *table, json_t *copy, uint64_t scanned_ms)
@@ -138,6 +154,7 @@ void hf_workloads_update(json_t *table, json_t *copy, uint64_t scanned_ms)
             state = HF_WORKLOAD_RESUMING;
         number_set(entry, "state", state);
         number_set(entry, "state_ms", scanned_ms);
+        json_object_set(entry, "result_stores", json_object_get(answered, "result_stores"));
     }
 }
 
@@ -192,6 +209,17 @@ static void entry_answer(json_t *entry, const struct hf_evidence *e)
                     e->rows_failure[0].what, e->rows_failure[0].why);
 }
 
+/* A workload that is gone or unreadable leaves the earlier answer. */
+static void entry_find_stores(json_t *entry, struct hf_kube_client *client,
+                              const struct hf_evidence *e)
+{
+    struct hf_result_stores stores;
+
+    hf_result_stores_find(client, e, &stores);
+    if (stores.of[0].location != HF_RESULTS_ASSUMED || stores.of[1].location != HF_RESULTS_ASSUMED)
+        json_object_set_new(entry, "result_stores", hf_result_stores_json(&stores));
+}
+
 /* Searches for the clusters of one namespace; "": of all. With `in_tree`, searches all scanned namespaces
  * for the clusters in server mode. */
 static void search(json_t *copy, const struct hf_orphans *orphans, const char *scope, bool in_tree)
@@ -223,8 +251,12 @@ static void search(json_t *copy, const struct hf_orphans *orphans, const char *s
                                    namespace_[0] != '\0' ? namespace_ : NULL, &seen);
     for (size_t i = 0; i < seen.count; i++) {
         const struct hf_evidence *e = seen.clusters[i];
-        for (size_t k = 0; k < e->count_object; k++)
-            entry_answer(json_object_get(copy, e->rows_object[k].name), e);
+        for (size_t k = 0; k < e->count_object; k++) {
+            entry = json_object_get(copy, e->rows_object[k].name);
+            entry_answer(entry, e);
+            if (in_tree)
+                entry_find_stores(entry, hf_orphans_kubernetes(orphans), e);
+        }
     }
     hf_observation_release(&seen);
 }

@@ -13,6 +13,8 @@ bool hf_workloads_note(json_t *table, const struct hf_job_cluster *cluster, uint
 /* Removes the clusters that were not noted since the last call. */
 void hf_workloads_expire(json_t *table);
 enum hf_workload hf_workloads_get(const json_t *table, const struct hf_job_cluster *cluster);
+/* Borrowed: the result stores that the workload of a cluster in server mode configures. NULL: unknown. */
+json_t *hf_workloads_result_stores(const json_t *table, const char *cluster_path);
 
 /* In the task process: adds the answers to a copy of the table. Blocks. */
 void hf_workloads_answer(json_t *copy, const struct hf_orphans *orphans);

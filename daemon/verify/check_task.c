@@ -43,6 +43,7 @@ void hf_check_order_wire(struct hf_wire *w, struct hf_check_order *order)
     history_wire(w, order->history);
     HF_WIRE(w, order->known_at);
     HF_WIRE(w, order->absence);
+    hf_wire_json(w, &order->result_stores);
     hf_wire_borrowed(w, &order->graph_uri);
     HF_WIRE_CHARS(w, order->cluster_id);
     HF_WIRE_CHARS(w, order->payload.blob);
@@ -93,7 +94,11 @@ static enum hf_run_status end_read(struct hf_files_by_uri *places,
                                    const struct hf_check_order *order)
 {
     struct hf_job_recovery *r = &order->job->recovery;
+    struct hf_result_stores stores;
+
+    hf_result_stores_of_json(order->result_stores, &stores);
     const struct hf_job_pointers job = {.cluster_id = order->cluster_id,
+                                        .stores = &stores,
                                         .job = r->job,
                                         .graph = order->graph_uri,
                                         .checkpoint = r->handle_uri,
@@ -137,6 +142,7 @@ static void check_run(struct hf_slot *slot, struct hf_wire *request, struct hf_w
         if (places->count > OPEN_STORAGES_MAX)
             hf_files_by_uri_release(places);
     }
+    json_decref(order.result_stores);
     hf_job_recovery_release(&job.recovery);
     hf_job_history_release(&history);
     hf_job_verdict_release(&verdict);

@@ -21,6 +21,7 @@ struct hf_check_order {
     uint64_t known_at;
     /* For the job result store. The job may lack `graph_uri`, so that its graph is not verified. */
     enum hf_job_absence absence;
+    json_t *result_stores; /* as hf_result_stores_json returns them, or NULL */
     const char *graph_uri;
     char cluster_id[HF_NAME_MAX + 1];
     /* The job graph in the metadata store, and the outcome of reading it. */

@@ -192,6 +192,7 @@ static void order_send(struct hf_attempt *check, struct hf_stored_job *source)
                                    .history = &job->history,
                                    .known_at = started_at > lag ? started_at - lag : 0,
                                    .absence = source->absence,
+                                   .result_stores = job->result_stores,
                                    .graph_uri = source->job.recovery.graph_uri,
                                    .payload = check->payload,
                                    .graph = hf_buf_bytes(&check->graph.data),
@@ -213,6 +214,7 @@ static void order_send(struct hf_attempt *check, struct hf_stored_job *source)
     refusal_apply(c, job, source);
     check->graph_revision = source->graph_revision;
     check->absence = source->absence;
+    job->has_new_stores = false;
     check->after_newest = hf_stored_job_after_newest(source);
     hf_check_order_wire(&request, &order);
     hf_cluster_rules_write(&request, c->service->access, job->entry.listed.cluster);
@@ -406,7 +408,8 @@ static void checker_lost_lead(void *owner)
 }
 
 struct hf_checker *hf_checker_new(struct hf_runner *runner, struct hf_service *service,
-                                  struct hf_alerts *alerts, const struct hf_observer *observer)
+                                  struct hf_alerts *alerts, const struct hf_observer *observer,
+                                  const struct hf_scanner *scanner)
 {
     static const struct hf_queue_ops ops = {.start = check_start,
                                             .done = check_done,
@@ -424,6 +427,7 @@ struct hf_checker *hf_checker_new(struct hf_runner *runner, struct hf_service *s
     c->service = service;
     c->alerts = alerts;
     c->observer = observer;
+    c->scanner = scanner;
     c->table = (struct hf_job_table){.ops = &hf_checker_table_ops,
                                      .service = service,
                                      .runner = runner,

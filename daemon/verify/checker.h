@@ -7,13 +7,15 @@
 #define HF_DAEMON_VERIFY_CHECKER_H
 
 #include "daemon/monitor/observer.h"
+#include "daemon/orphans/scanner.h"
 #include "daemon/tasks/runner.h"
 
 struct hf_checker;
 
 /* The runner frees the checker. NULL: no memory. */
 struct hf_checker *hf_checker_new(struct hf_runner *runner, struct hf_service *service,
-                                  struct hf_alerts *alerts, const struct hf_observer *observer);
+                                  struct hf_alerts *alerts, const struct hf_observer *observer,
+                                  const struct hf_scanner *scanner);
 
 /* The functions behind the routes; see hf_service_ops in rpc/service.h. */
 json_t *hf_checker_recovery(const struct hf_checker *c, const char *cluster_path, const char *id);

@@ -82,7 +82,8 @@ static bool is_news(const struct hf_checked_job *job, const struct hf_listed_job
 {
     const struct hf_listed_job *before = &job->entry.listed;
 
-    return before->kind != now->kind || before->graph_revision != now->graph_revision ||
+    return job->has_new_stores || before->kind != now->kind ||
+           before->graph_revision != now->graph_revision ||
            (before->absence != now->absence &&
             (now->absence != HF_ABSENCE_NONE || job->end != HF_RUN_OPEN)) ||
            (before->after_newest != now->after_newest &&
@@ -114,6 +115,21 @@ static bool job_is_wanted(struct hf_job_table *table, const struct hf_listed_job
             hf_clock_now_ms() < c->leads_at + DISCOVERY_MS);
 }
 
+/* The scanner forgets a cluster whose jobs have ended, so the job keeps its stores until it runs again. */
+static void result_stores_update(const struct hf_checker *c, struct hf_checked_job *job,
+                                 const struct hf_listed_job *listed)
+{
+    const bool runs = listed->absence == HF_ABSENCE_NONE;
+    json_t *stores = runs ? NULL : hf_scanner_result_stores(c->scanner, listed->cluster);
+
+    if (!runs && (stores == NULL || json_equal(stores, job->result_stores)))
+        return;
+    job->has_new_stores =
+        !runs && json_object_size(stores) + json_object_size(job->result_stores) > 0;
+    json_decref(job->result_stores);
+    job->result_stores = json_incref(stores);
+}
+
 static void job_update(struct hf_job_table *table, struct hf_tabled_job *entry,
                        const struct hf_listed_job *listed)
 {
@@ -121,6 +137,7 @@ static void job_update(struct hf_job_table *table, struct hf_tabled_job *entry,
     struct hf_checked_job *job = (struct hf_checked_job *)entry;
     const bool is_periodic = c->config->verify_interval != 0;
 
+    result_stores_update(c, job, listed);
     if (entry->listed.cluster == NULL) {
         const uint64_t period = period_of(c);
         const uint64_t delay = min_of(FIRST_MS, period / 2) + table->added * FIRST_SPACING_MS;
@@ -151,6 +168,7 @@ static void job_release(struct hf_tabled_job *entry)
 
     hf_job_history_release(&job->history);
     hf_job_verdict_release(&job->result);
+    json_decref(job->result_stores);
     hf_free(job->failure);
     hf_free(job->refused);
 }

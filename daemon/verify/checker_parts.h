@@ -31,6 +31,9 @@ struct hf_checked_job {
     struct hf_job_verdict result;
     /* From Flink's job result store, until the job changes. HF_RUN_OPEN: the job has no result. */
     enum hf_run_status end;
+    /* From the scanner, or NULL. `has_new_stores`: no check has used them yet. */
+    json_t *result_stores;
+    bool has_new_stores;
     uint64_t checked_ms;
     uint64_t checked_at; /* without a result, when the job was first listed */
     char *failure;       /* the reason of the alert, or NULL */
@@ -58,6 +61,7 @@ struct hf_checker {
     struct hf_service *service;
     struct hf_alerts *alerts;
     const struct hf_observer *observer;
+    const struct hf_scanner *scanner;
     bool has_interval; /* verify.interval is set */
     bool leads;
     uint64_t leads_at;

@@ -63,6 +63,8 @@ const char *hf_job_result_read(struct hf_files_by_uri *places, const struct hf_j
     hf_flink_files_init(&reader, places, NULL);
     reader.only_job = job->job;
     reader.reads_dirty_results = job->checks_dirty_results;
+    if (job->stores != NULL)
+        stores = *job->stores;
     hf_result_stores_complete(&stores, job->configurations, job->cluster_id, storage);
     if (hf_evidence_set_cluster(&e, &cluster) == HF_OK)
         hf_flink_files_add_results(&reader, &stores, &e);

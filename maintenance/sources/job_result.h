@@ -4,6 +4,7 @@
 #define HF_MAINTENANCE_SOURCES_JOB_RESULT_H
 
 #include "gc/orphans/evidence.h"
+#include "maintenance/sources/result_stores.h"
 #include "maintenance/storage/files_by_uri.h"
 
 #include <jansson.h>
@@ -20,6 +21,8 @@ struct hf_job_pointers {
     /* A JobManager leads the cluster. */
     bool is_led;
     bool checks_dirty_results;
+    /* As the cluster's workload names them. May be NULL. */
+    const struct hf_result_stores *stores;
     /* As in hf_result_stores_complete. Without one for this cluster, the default store is read. */
     const json_t *configurations;
 };

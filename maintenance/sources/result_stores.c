@@ -171,6 +171,31 @@ void hf_result_stores_complete(struct hf_result_stores *stores, const json_t *co
     }
 }
 
+json_t *hf_result_stores_json(const struct hf_result_stores *stores)
+{
+    json_t *options = json_object();
+
+    for (size_t kind = 0; kind < HF_COUNT_OF(stores->of); kind++) {
+        const struct hf_result_store *store = &stores->of[kind];
+        if (store->location == HF_RESULTS_CONFIGURED || store->location == HF_RESULTS_UNDETERMINED)
+            json_object_set_new(options, hf_result_store_option(kind == 1),
+                                json_string(store->directory));
+    }
+    return options;
+}
+
+void hf_result_stores_of_json(const json_t *options, struct hf_result_stores *out)
+{
+    for (size_t kind = 0; kind < HF_COUNT_OF(out->of); kind++) {
+        struct values v = {.key = hf_result_store_option(kind == 1)};
+        const char *directory = json_string_value(json_object_get(options, v.key));
+        v.is_set = directory != NULL;
+        if (v.is_set && directory[0] != '\0')
+            values_add(&v, directory);
+        store_set(&out->of[kind], &v);
+    }
+}
+
 bool hf_result_store_ignores(const json_t *configurations, const char *cluster, const char *storage,
                              bool is_application, const char *directory)
 {

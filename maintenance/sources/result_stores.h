@@ -49,6 +49,10 @@ void hf_result_stores_find(struct hf_kube_client *client, const struct hf_eviden
  * "cluster", "storage" and the two options, as far as they are set. */
 void hf_result_stores_complete(struct hf_result_stores *stores, const json_t *configurations,
                                const char *cluster, const char *storage);
+/* New reference: the options that are set, each with its directory, or with "" if that is undetermined. */
+json_t *hf_result_stores_json(const struct hf_result_stores *stores);
+/* The reverse. `options` may be NULL. The location of a missing option is HF_RESULTS_ASSUMED. */
+void hf_result_stores_of_json(const json_t *options, struct hf_result_stores *out);
 /* Whether the configurations set the option, but the cluster's `directory` is not their value. */
 bool hf_result_store_ignores(const json_t *configurations, const char *cluster, const char *storage,
                              bool is_application, const char *directory);

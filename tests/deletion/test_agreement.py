@@ -14,7 +14,7 @@ from tests.deletion.programs import TIMEOUT_S
 from tests.deletion.ha_store import GRAPH
 from tests.deletion.scenario import FIXED_ID, JOB_A, JOB_B, PluginJob, Scenario
 from tests.lib import messages, seeds
-from tests.lib.failure import require
+from tests.lib.failure import require, wait_until
 from tests.rpc.test_runs import facts
 
 ALL_SOURCES = "--holdfast", "--kubernetes", "-A", "--zookeeper", "daemon"
@@ -630,6 +630,15 @@ class StoppedClusters(Agreement):
                 self.prepare(*move)
                 self.assertEqual(self.daemon.get(f"/v1/clusters/default/orders/results/{JOB_B}")["state"], "clean")
 
+    def test_a_repair_warns_if_the_job_will_repeat_its_output(self):
+        for lost, repeats in (5, False), (6, True):
+            self.reset()
+            for number in 5, 6:
+                self.store_job(self.kubernetes, "orders", JOB_A, self.checkpoint(f"{self.cp1}/{JOB_A}", number))
+            self.storage.remove(f"{self.cp1}/{JOB_A}/chk-{lost}/_metadata")
+            output = self.prepare("repair", "--from", "kubernetes", "--cluster-id", "orders").output
+            self.assertEqual((f"chk-{lost}" in output, "repeats its output" in output), (True, repeats), output)
+
     def test_a_corrupt_dirty_result_that_may_be_harmless(self):
         def code(store):
             return self.holdfast("checkpoints", "verify", "-A", *store.options).code
@@ -703,6 +712,35 @@ class StoppedClusters(Agreement):
         self.assertEqual(described()[:2], ("ending", "canceled"))
         self.zookeeper.publish_job_address("orders", JOB_A)  # the operator's next deployment does not read the result
         self.assertEqual([(job["state"], job["result"]) for job in self.json("jobs")["jobs"]], [("running", None)])
+
+    def test_the_daemon_reads_the_result_store_that_the_workload_names(self):
+        def after_scans():
+            for _ in range(4):
+                self.clock.advance(wall=MINUTE)
+                self.daemon.run_timers(31)
+            (job,) = self.json("jobs")["jobs"]
+            return job
+
+        def configure(directory):
+            self.kubernetes.add_workload("deployments", "orders", {"args": ["jobmanager", f"-Djob-result-store.storage-path={directory}"]})
+
+        self.sandbox.reset({"verify.interval": "1d", "orphans.interval": "30s", "orphans.watch": "false", "orphans.kubernetes": "true",
+                            "orphans.kubernetes.kubeconfig": self.sandbox.kubeconfig, "usage.directories": self.cp1, "usage.interval": "1min"}, door=True)
+        self.store_job(self.zookeeper, "orders", JOB_A, self.checkpoint(f"{self.cp1}/{JOB_A}", 5))
+        self.clock.advance(wall=MINUTE)
+        results = f"{self.storage.root}/results"
+        self.storage.write(f"{results}/{JOB_A}_DIRTY.json", b'{"result": {"application-status": "CANCELED"}}')
+        self.assertEqual(self.daemon_verdicts(), {JOB_A: "restorable"})
+        for directory, cause in ("$(UNKNOWN)", "cannot be determined"), (f"{results}/unmounted", "unmounted"):
+            configure(directory)
+            wait_until(lambda: cause in after_scans()["recovery"]["reason"], TIMEOUT_S, f"a check with {directory}")
+            self.assertEqual(self.daemon_verdicts(), {JOB_A: "not checked"})
+        configure(results)
+        wait_until(lambda: after_scans()["state"] == "ending", TIMEOUT_S, "the job's end")
+        after_scans()  # the scanner forgets the cluster
+        self.assertEqual(self.daemon_verdicts(), {})
+        self.assertEqual(after_scans()["result"], "canceled")
+        self.assertEqual([each["state"] for each in self.daemon.get("/v1/usage")["entries"] if each["kind"] == "job"], ["ending"])
 
     def test_a_job_without_a_job_graph_is_not_recovered(self):
         self.store_job(self.zookeeper, "orders", JOB_A, self.checkpoint(f"{self.cp1}/{JOB_A}", 5))
