@@ -188,8 +188,8 @@ static bool path_step(struct hf_sliced_call *sliced)
 /* False: the call has been refused. */
 static bool marker_parse(struct page *p)
 {
-    if (!hf_call_query(p->sliced.call, "after", p->marker, sizeof p->marker))
-        p->marker[0] = '\0';
+    if (!hf_page_text(p->sliced.call, "after", p->marker, sizeof p->marker))
+        return false;
     p->is_first = p->marker[0] == '\0';
     if (p->marker[0] == ' ')
         return hf_name_decode(p->marker + 1, strlen(p->marker + 1), p->id, sizeof p->id) ||
@@ -209,7 +209,8 @@ void hf_cluster_list_answer(struct hf_call *call, const struct hf_cluster_list *
     if (p == NULL || !marker_parse(p) || !hf_page_filter(call, "namespace", p->ns, sizeof p->ns) ||
         !hf_page_filter(call, "cluster", p->name, sizeof p->name))
         return;
-    hf_call_query(call, "match", p->match, sizeof p->match);
+    if (!hf_page_text(call, "match", p->match, sizeof p->match))
+        return;
     p->list = list;
     p->limit = hf_page_limit(call);
     p->pages_zookeeper = hf_call_query_true(call, "paged");

@@ -144,6 +144,7 @@ void hf_handler_roots(struct hf_call *call)
     roots->query.clusters = call->who.clusters;
     roots->query.limit = hf_page_limit(call);
     roots->query.done = roots_done;
-    hf_call_query(call, "after", roots->query.after, sizeof roots->query.after);
+    if (!hf_page_text(call, "after", roots->query.after, sizeof roots->query.after))
+        return;
     call->service->ops->roots(call->service, &roots->query);
 }

@@ -151,8 +151,8 @@ void hf_handler_all_jobs(struct hf_call *call)
                                    .name = p->cluster,
                                    .job = p->id,
                                    .includes_failed = hf_call_query_true(call, "failed")};
-    if (!hf_call_query(call, "after", p->marker, sizeof p->marker))
-        p->marker[0] = '\0';
+    if (!hf_page_text(call, "after", p->marker, sizeof p->marker))
+        return;
     if (p->marker[0] != '\0' && !hf_job_walk_resume(&p->walk, p->marker)) {
         hf_call_refuse(call, HF_INVALID, "?after= must be the \"next\" of the previous page");
         return;

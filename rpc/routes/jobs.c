@@ -9,6 +9,7 @@
 
 #include "base/memory.h"
 #include "rpc/guard.h"
+#include "rpc/routes/pages.h"
 #include "rpc/routes/run_facts.h"
 #include "rpc/rpc_state.h"
 #include "rpc/sliced_call.h"
@@ -618,9 +619,14 @@ void hf_handler_result_list(struct hf_call *call)
     struct hf_keyspace ks = hf_call_confirmed(call);
     struct hf_walk walk;
     struct hf_result_info info;
-    json_t *list = json_array();
 
-    hf_call_query(call, "state", wanted, sizeof wanted);
+    if (!hf_page_text(call, "state", wanted, sizeof wanted))
+        return;
+    if (wanted[0] != '\0' && strcmp(wanted, "dirty") != 0 && strcmp(wanted, "clean") != 0) {
+        hf_call_refuse(call, HF_INVALID, "?state= must be dirty or clean");
+        return;
+    }
+    json_t *list = json_array();
     snprintf(suffix, sizeof suffix, "/%s/", call->kind);
     hf_walk_init(&walk, ks, call->ref.path, suffix);
     while (hf_walk_step(&walk)) {

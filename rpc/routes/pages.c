@@ -13,23 +13,29 @@ uint64_t hf_page_limit(const struct hf_call *call)
     return hf_call_query_number(call, "limit", PAGE_DEFAULT, PAGE_MAX);
 }
 
-bool hf_page_filter(struct hf_call *call, const char *name, char *out, size_t size)
+bool hf_page_text(struct hf_call *call, const char *name, char *out, size_t size)
 {
     const char *at = hf_http_query(call->req);
     size_t length = strlen(name);
 
     out[0] = '\0';
-    if (hf_call_query(call, name, out, size)) {
-        for (char *slash = out; (slash = strstr(slash, "%2F")) != NULL;) {
-            *slash++ = '/';
-            memmove(slash, slash + 2, strlen(slash + 2) + 1);
-        }
+    if (hf_call_query(call, name, out, size))
         return true;
-    }
     for (; *at != '\0'; at += strcspn(at, "&"), at += *at == '&') {
         if (strncmp(at, name, length) == 0 && at[length] == '=')
             return hf_call_refuse(call, HF_INVALID,
                                   "?%s= is too long or malformed; write a slash as %%252F", name);
+    }
+    return true;
+}
+
+bool hf_page_filter(struct hf_call *call, const char *name, char *out, size_t size)
+{
+    if (!hf_page_text(call, name, out, size))
+        return false;
+    for (char *slash = out; (slash = strstr(slash, "%2F")) != NULL;) {
+        *slash++ = '/';
+        memmove(slash, slash + 2, strlen(slash + 2) + 1);
     }
     return true;
 }
@@ -72,7 +78,8 @@ void hf_page_of_jobs(struct hf_call *call, hf_jobs_fetch fetch)
         return;
     p->fetch = fetch;
     p->left = hf_page_limit(call);
-    hf_call_query(call, "after", p->after, sizeof p->after);
+    if (!hf_page_text(call, "after", p->after, sizeof p->after))
+        return;
     hf_sliced_list(&p->sliced, "jobs");
     hf_sliced_run(&p->sliced);
 }

@@ -7,8 +7,9 @@
 
 /* The number of entries that ?limit= requests. */
 uint64_t hf_page_limit(const struct hf_call *call);
-/* Copies a filter of the query, in which "%2F" stands for a slash; "" if it is absent. False: the
- * call has been refused. */
+/* Copies a parameter of the query; "" if it is absent. False: the call has been refused. */
+bool hf_page_text(struct hf_call *call, const char *name, char *out, size_t size);
+/* The same for a filter, in which "%2F" stands for a slash. */
 bool hf_page_filter(struct hf_call *call, const char *name, char *out, size_t size);
 /* Decodes a value that is encoded as in a form. Unlike a filter, it may be a URI. False: it is empty, too
  * long or malformed. */

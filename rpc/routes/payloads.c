@@ -547,8 +547,9 @@ static bool payload_lookup(struct hf_call *call, struct hf_payload_info *out)
     struct hf_keyspace ks = hf_call_confirmed(call);
     char trash[HF_CALL_PARAM_SIZE];
 
-    if (call->req != NULL && hf_call_query(call, "trash", trash, sizeof trash))
-        return hf_trash_payload_get(ks, call->ref.path, trash, call->kind, call->params[2], out);
+    if (call->req != NULL && strstr(hf_http_query(call->req), "trash=") != NULL)
+        return hf_call_query(call, "trash", trash, sizeof trash) &&
+               hf_trash_payload_get(ks, call->ref.path, trash, call->kind, call->params[2], out);
     return hf_payload_get(ks, &call->ref, call->kind, call->params[2], out);
 }
 

@@ -349,7 +349,8 @@ void hf_handler_trash(struct hf_call *call)
     if (p == NULL)
         return;
     p->left = hf_page_limit(call);
-    hf_call_query(call, "after", p->after, sizeof p->after);
+    if (!hf_page_text(call, "after", p->after, sizeof p->after))
+        return;
     snprintf(from, sizeof from, "/trash/%s\x01", p->after);
     hf_walk_init(&p->walk, p->sliced.ks, "/trash/", "");
     hf_keyspace_seek(&p->walk.iter, p->sliced.ks, HF_BYTES_OF_STRING(from));

@@ -62,6 +62,17 @@ class Plugin(unittest.TestCase):
         for query in "limit=", "failed=False&&limit=500", "failed=0", "limits=x&=":
             self.assertEqual(names(self.get(f"/v1/jobs?{query}")["jobs"]), names(self.get("/v1/jobs")["jobs"]))
 
+    def test_a_malformed_text_is_not_taken_for_absent(self):
+        base, graph = self.managers[0].base, f"/graphs/{0:032x}"
+        for path in (*(f"/v1/{each}?after=" for each in ("jobs", "clusters", "roots", "trash", "gc/jobs")), "/v1/clusters?match=", f"{base}/results?state="):
+            for value in "%zz", "%00", "a%2Fb":
+                self.assertEqual(self.daemon.call("GET", path + value)[0], 400, path)
+        self.assertEqual(self.daemon.call("GET", f"{base}/results?state=Dirty")[0], 400)
+        with Daemon() as daemon:
+            manager = JobManager(daemon).wait_granted()
+            self.assertEqual(manager.call("PUT", graph, b"live", {"Content-Type": "application/octet-stream"})[0], 200)
+            self.assertEqual([manager.call("GET", f"{graph}/info{query}")[0] for query in ("", "?trash=%zz")], [200, 404])
+
     def test_a_misspelled_trash_switch_deletes_nothing(self):
         manager, job = self.managers[0], f"/jobs/{0:032x}"
         for value in "=1", "=True", "=yes", "":
