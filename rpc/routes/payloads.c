@@ -557,7 +557,8 @@ static bool payload_find(struct hf_call *call, struct hf_payload_info *out)
 {
     if (payload_lookup(call, out))
         return true;
-    return hf_call_refuse(call, HF_NOT_FOUND, "%s/%s does not exist", call->kind, call->params[2]);
+    hf_call_refuse(call, HF_NOT_FOUND, "%s/%s does not exist", call->kind, call->params[2]);
+    return false;
 }
 
 /* Begins a download with the record as it is now. */

@@ -19,6 +19,7 @@ from tests.rpc.test_runs import facts
 
 ALL_SOURCES = "--holdfast", "--kubernetes", "-A", "--zookeeper", "daemon"
 CONFLICT = 5
+UNDETERMINED = "cannot be determined"
 RECOVERS_OLD_JOB = "recovers the old job"
 SOURCE = {"kubernetes": ("--kubernetes",), "zookeeper": ("--zookeeper", "daemon"), "plugin": ()}
 
@@ -562,7 +563,7 @@ class StoppedClusters(Agreement):
             """The job's state, and the warning's subject."""
             usage = self.holdfast("usage", self.cp1, *store.options, *options, "-o", "json")
             plan = self.holdfast("gc", "plan", "--folder", self.cp1, *store.options, *options, "-o", "json")
-            subjects = [[each for each in (messages.CONFIGURATION_NOT_APPLIED, "unmounted", "cannot be determined") if each in result.output] for result in (usage, plan)]
+            subjects = [[each for each in (messages.CONFIGURATION_NOT_APPLIED, "unmounted", UNDETERMINED) if each in result.output] for result in (usage, plan)]
             self.assertEqual(subjects[0], subjects[1], self.explain("usage and gc plan"))
             (job,) = self.json("usage", self.cp1, *store.options, *options)["directories"]
             return job["state"], subjects[0]
@@ -582,7 +583,7 @@ class StoppedClusters(Agreement):
             self.assertIn("unmounted", self.json("usage", self.cp1, *store.options, *conf(f"{results}/unmounted"))["not_checked"])
             self.assertEqual(described(*conf(results, "billing")), ("suspended", [messages.CONFIGURATION_NOT_APPLIED]))
             if store is self.kubernetes:
-                for value, expected in (results, ("ending", [])), ("$(UNKNOWN)", ("suspended", ["cannot be determined"])):
+                for value, expected in (results, ("ending", [])), ("$(UNKNOWN)", ("suspended", [UNDETERMINED])):
                     store.add_workload("deployments", "orders", {"args": [f"-D{option}={value}"]})
                     self.assertEqual(described(), expected, self.explain("the workload"))
 
@@ -731,7 +732,7 @@ class StoppedClusters(Agreement):
         results = f"{self.storage.root}/results"
         self.storage.write(f"{results}/{JOB_A}_DIRTY.json", b'{"result": {"application-status": "CANCELED"}}')
         self.assertEqual(self.daemon_verdicts(), {JOB_A: "restorable"})
-        for directory, cause in ("$(UNKNOWN)", "cannot be determined"), (f"{results}/unmounted", "unmounted"):
+        for directory, cause in ("$(UNKNOWN)", UNDETERMINED), (f"{results}/unmounted", "unmounted"):
             configure(directory)
             wait_until(lambda: cause in after_scans()["recovery"]["reason"], TIMEOUT_S, f"a check with {directory}")
             self.assertEqual(self.daemon_verdicts(), {JOB_A: "not checked"})
