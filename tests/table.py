@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sys
 from typing import NamedTuple
 
 from tests.lib.older import RELEASES, WITHOUT_OBJECTS
@@ -57,12 +58,12 @@ def sampled(command: list[str]) -> list[str]:
 
 
 def pytest(*arguments: str) -> list[str]:
-    return ["python3", "-m", "pytest", *arguments]
+    return [sys.executable, "-m", "pytest", *arguments]
 
 
 def script(path: str, *arguments: str) -> list[str]:
     """Runs the file as a module of the package `tests`."""
-    return ["python3", "-m", path.removesuffix(".py").replace("/", "."), *arguments]
+    return [sys.executable, "-m", path.removesuffix(".py").replace("/", "."), *arguments]
 
 
 SUITES = [

@@ -4,6 +4,7 @@ import fnmatch
 import json
 import re
 import subprocess
+import sys
 
 import pytest
 
@@ -35,7 +36,7 @@ def files_of(suite):
     if command[:3] == table.pytest():
         paths = [ROOT / word for word in command[3:] if word.startswith("tests/")]
         found = [file for path in paths for file in (path.glob("test_*.py") if path.is_dir() else [path])]
-    elif command[:2] == ["python3", "-m"]:
+    elif command[:2] == [sys.executable, "-m"]:
         found = [ROOT / (command[2].replace(".", "/") + ".py")]
         found += [ROOT / "tests" / "e2e" / f"{command[4]}.py"] if command[2] == "tests.e2e.on_lines" else []
     else:
