@@ -7,7 +7,7 @@ import shutil
 import subprocess
 import time
 import uuid
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Sequence
 from pathlib import Path
 from typing import Any
 
@@ -63,8 +63,7 @@ def prepare(columns: Iterable[str]) -> None:
 class Cluster:
     """Creates its own network, so a process can have only one cluster at a time."""
 
-    def __init__(self, work: Path, column: str, setup: Setup, restarts_left: bool, jvm_options: Mapping[str, Sequence[str]] | None = None) -> None:
-        """jvm_options: for "jobmanager" and "taskmanager"."""
+    def __init__(self, work: Path, column: str, setup: Setup, restarts_left: bool, jvm_options: Sequence[str] = ()) -> None:
         work.mkdir(parents=True)
         self.work, self.column, self.setup = work, column, setup
         self.network = Network()
@@ -76,7 +75,7 @@ class Cluster:
         self.flink: Any = None
         self.job = ""
         self._restarts_left = restarts_left
-        self._jvm_options = jvm_options or {}
+        self._jvm_options = jvm_options
 
     def start(self) -> None:
         """Returns when the job has completed a checkpoint and a standby is ready."""
@@ -132,7 +131,7 @@ class Cluster:
         dropper = proxies.ResponseDropper(host, self.service.address, self.service.tls_contexts()) if self.setup is Setup.LOST_RESPONSE else None
         with host.entered():
             jobmanager: flink.JobManager = self.flink.start_jobmanager(
-                f"-Djobmanager.rpc.address={host.address}", f"-Drest.address={host.address}", jvm_options=[LOG_DURING_SHUTDOWN, SLOW_START, *self._jvm_options.get("jobmanager", ())],
+                f"-Djobmanager.rpc.address={host.address}", f"-Drest.address={host.address}", jvm_options=[LOG_DURING_SHUTDOWN, SLOW_START, *self._jvm_options],
                 wrapper=("unshare", "--mount", "--propagation", "private"))
         self.hosts[jobmanager] = host
         if dropper:
@@ -142,7 +141,7 @@ class Cluster:
     def start_taskmanager(self) -> None:
         host = self.network.flink_host()
         with host.entered():
-            taskmanager = self.flink.start_taskmanager(f"-Dtaskmanager.host={host.address}", jvm_options=[SLOW_START, *self._jvm_options.get("taskmanager", ())])
+            taskmanager = self.flink.start_taskmanager(f"-Dtaskmanager.host={host.address}", jvm_options=[SLOW_START, *self._jvm_options])
         self.hosts[taskmanager] = host
         self.task_logs.append(LogFile(taskmanager.log))
 

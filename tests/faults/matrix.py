@@ -9,27 +9,29 @@ import time
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from pathlib import Path
 
-from tests.faults import archives, report, results, verdict, workers
+from tests.faults import report, results, verdict, workers
 from tests.faults.cluster import Cluster, prepare
 from tests.faults.measure import Trial
 from tests.faults.options import names_of
 from tests.faults.results import Cell, Key
 from tests.faults.rows import ROWS
 from tests.faults.services import COLUMNS
+from tests.lib import class_archives
 from tests.lib.failure import Failure, require
 from tests.lib.junit import Results
 from tests.lib.paths import ROOT
 from tests.lib.rig import main_guard, write_json
 
 RESTARTS = {"restarts": True, "no-restarts": False}
+NO_VERIFICATION = ("-XX:+UnlockDiagnosticVMOptions", "-XX:-BytecodeVerificationRemote")
 
 
-def _new_cluster(cell: Cell, work: Path, jvm_options: Mapping[str, Sequence[str]]) -> Cluster:
+def _new_cluster(cell: Cell, work: Path) -> Cluster:
     """Tries twice: on an overloaded machine, Flink's default timeouts can fail a job before any fault is injected."""
     key, name = cell.key, str(cell.key).replace("/", ".")
 
     def start(directory: Path) -> Cluster:
-        cluster = Cluster(directory, key.column, ROWS[key.row].setup, key.restarts_left, jvm_options)
+        cluster = Cluster(directory, key.column, ROWS[key.row].setup, key.restarts_left, NO_VERIFICATION)
         try:
             cluster.start()
         except BaseException:
@@ -51,7 +53,7 @@ def _healed(cluster: Cluster) -> bool:
     return True
 
 
-def run_group(keys: Sequence[Key], work: Path, jvm_options: Mapping[str, Sequence[str]]) -> Iterator[Cell | None]:
+def run_group(keys: Sequence[Key], work: Path) -> Iterator[Cell | None]:
     """Runs cells one after the other on one cluster. A cell that damages the cluster leaves the next cell a new one."""
     cluster = None
     try:
@@ -63,7 +65,7 @@ def run_group(keys: Sequence[Key], work: Path, jvm_options: Mapping[str, Sequenc
                     cluster.stop()
                     cluster = None
                 if not cluster:
-                    cluster = _new_cluster(cell, work, jvm_options)
+                    cluster = _new_cluster(cell, work)
                     yield None
                 trial = Trial(cluster)
                 cell.outcome = ROWS[key.row].inject(trial)
@@ -92,8 +94,8 @@ def run_cells(keys: Sequence[Key], parallel: int, work: Path) -> Iterator[Cell]:
     yield from (Cell(key, not_applicable=reason) for key in keys if (reason := ROWS[key.row].not_applicable.get(key.column)))
     groups = groups_of(key for key in keys if key.column not in ROWS[key.row].not_applicable)
     prepare(key.column for key in keys)
-    jvm_options = archives.jvm_options()
-    tasks: list[workers.Task[Cell]] = [functools.partial(run_group, group, work, jvm_options) for group in groups]
+    os.environ[class_archives.VARIABLE] = "1"
+    tasks: list[workers.Task[Cell]] = [functools.partial(run_group, group, work) for group in groups]
     yield from workers.run(tasks, parallel)
 
 

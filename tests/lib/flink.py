@@ -7,7 +7,7 @@ import subprocess
 import uuid
 from pathlib import Path
 
-from tests.lib import http, maven, programs
+from tests.lib import class_archives, http, maven, programs
 from tests.lib.failure import Failure, wait_until
 from tests.lib.logs import LogFile
 from tests.lib.paths import FIXTURE
@@ -109,6 +109,7 @@ class Flink:
         self.place.install_plugins(self.work / "plugins", version)
         shutil.copy(FIXTURE / "log4j.properties", self._conf)
         self._write_config(managed, slots, options or {})
+        self._archives = {} if lib else class_archives.jvm_options(Flink, java(), version)
 
     def _write_config(self, managed, slots, options):
         config = {
@@ -174,14 +175,14 @@ class Flink:
     def start_jobmanager(self, *arguments, jvm_options=(), wrapper=()):
         """wrapper: a command that executes the JVM in its own place, such as unshare."""
         name = f"jobmanager-{len(self.jobmanagers) + 1}"
-        argv = [*wrapper, *self._java("256m", 192, jvm_options, *self._jobmanager, *arguments)]
+        argv = [*wrapper, *self._java("256m", 192, [*self._archives.get("jobmanager", ()), *jvm_options], *self._jobmanager, *arguments)]
         process = JobManager(name, argv, self.logs / f"{name}.log", self._environment(), self.ha.granted, self.ha.lost)
         self.jobmanagers.append(process)
         return process.start()
 
     def start_taskmanager(self, *arguments, jvm_options=()):
         name = f"taskmanager-{len(self.taskmanagers) + 1}"
-        argv = self._java("320m", 160, jvm_options, "org.apache.flink.runtime.taskexecutor.TaskManagerRunner",
+        argv = self._java("320m", 160, [*self._archives.get("taskmanager", ()), *jvm_options], "org.apache.flink.runtime.taskexecutor.TaskManagerRunner",
                           f"-Dtaskmanager.resource-id={name}", *arguments)
         process = Process(name, argv, self.logs / f"{name}.log", self._environment())
         self.taskmanagers.append(process)

@@ -11,7 +11,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 from tests import fetch, profiles, table
-from tests.lib import cache, junit, seeds, system
+from tests.lib import cache, class_archives, junit, seeds, system
 from tests.lib.failure import require
 from tests.lib.paths import ROOT
 from tests.lib.pods import host
@@ -114,6 +114,8 @@ class Run:
         environment = ["PYTEST_DISABLE_PLUGIN_AUTOLOAD=1", "PYTHONHASHSEED=0"]
         if suite.level != "tool":
             environment.append(f"{seeds.VARIABLE}={self.values['rotation']}")
+        if suite.level in ("integration", "long"):
+            environment.append(f"{class_archives.VARIABLE}=1")
         if not needed.network:
             environment.append(f"{cache.USES_VARIABLE}={uses}")
         if suite.results == "junit":
