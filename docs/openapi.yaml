@@ -137,6 +137,8 @@ paths:
         in: query
         description: Whether the RPC service uses TLS.
         schema: {type: boolean}
+      - {name: contend, in: query, schema: {type: boolean}, description: Join the cluster's leader election. Otherwise the session leaves it.}
+      - {name: failsafe, in: query, schema: {type: boolean}, description: The contender supports failsafe mode. Required while the cluster's flag is set.}
       responses:
         '200':
           description: Success. Any write is durable.
@@ -803,6 +805,8 @@ paths:
         schema: {type: string}
       - {$ref: '#/components/parameters/Session'}
       - {$ref: '#/components/parameters/Fence'}
+      - {name: run, in: query, schema: {type: string}, description: Merge this write from a record of failsafe mode into the run with this name.}
+      - {name: failsafe_ms, in: query, schema: {type: integer}, description: "With run, how long failsafe mode had lasted. Adds a failsafe-checkpoint event."}
       responses:
         '200':
           description: Success. Any write is durable.
@@ -1218,6 +1222,7 @@ paths:
         schema: {type: string}
       - {$ref: '#/components/parameters/Session'}
       - {$ref: '#/components/parameters/Fence'}
+      - {name: run, in: query, schema: {type: string}, description: Merge this write from a record of failsafe mode into the run with this name.}
       responses:
         '200':
           description: Success. Any write is durable.
@@ -1256,6 +1261,7 @@ paths:
         in: path
         required: true
         schema: {type: string}
+      - {name: state, in: query, schema: {type: string, enum: [dirty, clean]}, description: Return only results in this state.}
       responses:
         '200':
           description: Success. Any write is durable.
@@ -1302,6 +1308,7 @@ paths:
         schema: {type: string}
       - {$ref: '#/components/parameters/Session'}
       - {$ref: '#/components/parameters/Fence'}
+      - {name: run, in: query, schema: {type: string}, description: Merge this write from a record of failsafe mode into the run with this name.}
       responses:
         '200':
           description: Success. Any write is durable.
@@ -1464,6 +1471,7 @@ paths:
         in: path
         required: true
         schema: {type: string}
+      - {name: state, in: query, schema: {type: string, enum: [dirty, clean]}, description: Return only results in this state.}
       responses:
         '200':
           description: Success. Any write is durable.
@@ -1672,6 +1680,7 @@ paths:
         in: path
         required: true
         schema: {type: string}
+      - {name: failed, in: query, schema: {type: boolean}, description: Add the jobs that have failed recently and have no HA metadata left.}
       responses:
         '200':
           description: Success. Any write is durable.
@@ -1832,6 +1841,7 @@ paths:
         schema: {type: string}
       - {$ref: '#/components/parameters/Session'}
       - {$ref: '#/components/parameters/Fence'}
+      - {name: purge, in: query, schema: {type: boolean}, description: Also delete the jobs that would otherwise move to the trash.}
       responses:
         '200':
           description: Success. Any write is durable.
@@ -2302,6 +2312,7 @@ paths:
         in: path
         required: true
         schema: {type: string}
+      - {name: limit, in: query, schema: {type: integer}, description: Number of the newest checkpoints to return. The default is 500.}
       responses:
         '200':
           description: The recorded observations.
@@ -2364,7 +2375,12 @@ paths:
   /v1/observed:
     get:
       summary: List the clusters that are observed through Flink's REST API
-      parameters: []
+      parameters:
+      - {name: limit, in: query, schema: {type: integer}, description: Maximum number of entries. The default is 500.}
+      - {name: after, in: query, schema: {type: string}, description: The value of next from the previous page.}
+      - {name: match, in: query, schema: {type: string}, description: Return only clusters whose namespace and name contain this text. A space matches the slash between them.}
+      - {name: namespace, in: query, schema: {type: string}, description: Return only clusters in this namespace.}
+      - {name: cluster, in: query, schema: {type: string}, description: Return only clusters with this ID.}
       responses:
         '200':
           description: One page of clusters.
@@ -3535,7 +3551,9 @@ paths:
   /v1/trash:
     get:
       summary: List the trash
-      parameters: []
+      parameters:
+      - {name: limit, in: query, schema: {type: integer}, description: Maximum number of entries. The default is 500.}
+      - {name: after, in: query, schema: {type: string}, description: The value of next from the previous page.}
       responses:
         '200':
           description: Success. Any write is durable.
@@ -3846,7 +3864,8 @@ paths:
   /admission:
     post:
       summary: Handle a Kubernetes admission review
-      parameters: []
+      parameters:
+      - {name: timeout, in: query, schema: {type: string}, description: "The time within which to respond, as the API server sets it. The default is 10s, and the maximum 30s."}
       requestBody:
         required: true
         content:
