@@ -78,6 +78,7 @@ _REASONS = {
         *(f"TestEnabledSessionExpiredState.{name}()" for name in (
             "testResetCausesLost", "testInjectedWatchedEvent", "testKillSession", "testReconnectWithoutExpiration",
             "testSessionExpirationFromTimeout", "testSessionExpirationFromTimeoutWithRestart")),
+        "TestLeaderLatch.testNoServerAtStart()",  # signals before it counts; on a busy machine, it fails in half of the runs on ZooKeeper
         "TestSharedCount.testMultiClients()",  # Curator reads the value once more when it hears that it is connected
         "TestInterProcessMutex.testReentrantSingleLock()"),  # gives its lock back before it takes its mark away
     "does not fit the released jars of Curator, Mockito or Java, before it asks a server: so it is on ZooKeeper": (
