@@ -4,6 +4,7 @@ A profile gives values to the placeholders in table.py. In the `ci` profile, the
 """
 from __future__ import annotations
 
+import math
 import os
 from typing import NamedTuple
 
@@ -97,9 +98,11 @@ ROTATIONS = {
     "restore_lines": Rotation(("2.3", "1.20"), "the Flink versions that are the oracle for restorability"),
     "oracle_lines": Rotation(("1.20", "2.3"), "the Flink versions that are the oracle for the _metadata reader"),
 }
+#: After so many rotations, all variants repeat. The alternatives change only then, so that each meets all its variants.
+PERIOD = math.lcm(*(len(variants.of) for variants in ROTATIONS.values()))
 
 # Suites that repeat one scenario in several setups. In ./test integration, the commit selects one suite of each row. ./test long and
-# ./test GROUP run all of them. A suite here must not use a rotation, because the same number selects both, and it would miss variants.
+# ./test GROUP run all of them.
 ALTERNATIVES = (
     ("contract, HDFS", "contract, HDFS pair", "contract, HDFS with Kerberos", "contract, HttpFS"),
     ("HDFS, stale NameNodes", "NameNode killed"),
@@ -108,9 +111,17 @@ ALTERNATIVES = (
     ("checkpoints vanish, session", "checkpoints vanish, application"),
     ("disaster recovery, S3", "disaster recovery, HDFS"),
     ("election service away", "election, ZooKeeper secured"),
-    ("faults of OSS", "faults of GCS", "faults of Azure", "faults of HDFS"),
+    ("faults of S3", "faults of OSS", "faults of GCS", "faults of Azure", "faults of HDFS"),
     ("life cycles, Flink 1.20", "life cycles, Flink 2.3"),
     ("upgrade, daemon first", "upgrade, plugin first"),
+    ("no ZooKeeper, unmodified Flink", "door, unmodified Flink", "Kerberos, unmodified Flink"),
+    ("stale leader, unmodified Flink", "stale clean-up, unmodified Flink"),
+    ("kazoo's own tests", "go-zookeeper's own tests", "tests of others, in Java"),
+    ("campaign, JobManager killed", "campaign, other Flinks"),
+    ("replicas, killed", "replicas, Kubernetes", "replicas, drills"),
+    ("linearizability, 1 daemon", "linearizability, 3 replicas"),
+    ("broken connections", "fault soak"),
+    ("orphan story", "owners, Flink 2.3"),
     tuple(table.OPERATOR_RUNS),
 )
 
@@ -140,4 +151,4 @@ def values(profile: str, rotation: int) -> dict[str, str]:
 
 def left_out(profile: str, rotation: int) -> set[str]:
     """The suites of ALTERNATIVES that this rotation does not run."""
-    return {name for row in ALTERNATIVES for at, name in enumerate(row) if profile == "ci" and at != rotation % len(row)}
+    return {name for row in ALTERNATIVES for at, name in enumerate(row) if profile == "ci" and at != rotation // PERIOD % len(row)}

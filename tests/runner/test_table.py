@@ -1,6 +1,7 @@
 """The table of suites: every test has a level, and the commit alone selects the variants."""
 import collections
 import fnmatch
+import functools
 import json
 import re
 import subprocess
@@ -127,16 +128,18 @@ def test_the_long_profile_does_more():
 
 
 def test_the_rotations_cover_every_suite_and_variant_of_ci():
-    rotations = range(5, 5 + len(profiles.FAULT_CELLS))
-    assert {name for rotation in rotations for name in names(["quick", "integration"], rotation)} == {
-        suite.name for suite in table.SUITES if suite.level != "long"}
+    rotations = collections.defaultdict(list)
+    for rotation in range(5, 5 + profiles.PERIOD * max(map(len, profiles.ALTERNATIVES))):
+        for name in names(["quick", "integration"], rotation):
+            rotations[name].append(rotation)
+    assert set(rotations) == {suite.name for suite in table.SUITES if suite.level != "long"}
+    values = functools.cache(profiles.values)
     for name, variants in profiles.ROTATIONS.items():
-        assert {profiles.values("ci", rotation)[name] for rotation in rotations} == set(variants.of)
-        assert profiles.values("long", 5)[name] == ",".join(variants.of)
-    by_name = {suite.name: suite for suite in table.SUITES}
-    for name in (name for row in profiles.ALTERNATIVES for name in row):
-        assert by_name[name].level == "integration"
-        assert [each for each in profiles.ROTATIONS if "{" + each + "}" in " ".join(by_name[name].command)] == [], name
+        assert values("long", 5)[name] == ",".join(variants.of)
+        for suite in table.SUITES:
+            if suite.name in rotations and "{" + name + "}" in " ".join(suite.command):
+                assert {values("ci", rotation)[name] for rotation in rotations[suite.name]} == set(variants.of), suite.name
+    assert {name for row in profiles.ALTERNATIVES for name in row} <= {suite.name for suite in table.SUITES if suite.level == "integration"}
 
 
 def test_names_select_levels_groups_suites_and_tools():
