@@ -8,6 +8,7 @@ import os
 import shutil
 import signal
 import subprocess
+import sys
 import tarfile
 import tempfile
 import unittest
@@ -98,7 +99,7 @@ class Command(unittest.TestCase):
         (self.root / "README.md").write_text("changed", "utf-8")
         self.refused("the first: README.md; commit them", "chart")
         git(self.root, "checkout", "README.md")
-        programs = {name: shutil.which(name) for name in ("bash", "python3", "git", "dirname", "env")}
+        programs = {"python3": sys.executable, **{name: shutil.which(name) for name in ("bash", "git", "dirname", "env")}}
         few = self.work / "few"
         few.mkdir()
         for name, path in programs.items():
