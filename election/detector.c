@@ -22,6 +22,9 @@ enum {
     PEER_PERIOD_MS = 200,
     /* A report that follows the previous one by more than this may have been delayed. */
     REPORT_LATE_MS = PEER_PERIOD_MS + 50,
+    /* A report that follows a late one sooner cannot be from a new probe. After a pause, a standby sends
+     * its queued report, and then the result of the probe that the pause has interrupted. */
+    REPORT_BURST_MS = PEER_PERIOD_MS - 50,
     /* Failed probes before a port is reported as unreachable: one for each candidate address. */
     MISSES_TO_REPORT = 2,
 };
@@ -276,7 +279,15 @@ void hf_detector_reported(struct hf_detector *d, enum hf_probe_result result, ui
     }
     /* Reports are sent one at a time, so even a delayed one is newer than the previous arrival. */
     bool is_late = now_ms > d->suspected_last_ms + REPORT_LATE_MS && !HF_MUTANT(late_report_counts);
-    d->confirmed_ms = is_late ? d->suspected_last_ms : now_ms;
+    if (is_late) {
+        /* The first report may be from an earlier cut, whose end was never reported. */
+        if (d->confirmed_ms < d->suspected_ms && d->suspected_ms <= d->suspected_last_ms)
+            d->suspected_ms = d->suspected_last_ms = now_ms;
+        d->confirmed_ms = d->suspected_last_ms;
+        d->fresh_at_ms = now_ms + REPORT_BURST_MS;
+    } else if (now_ms >= d->fresh_at_ms) {
+        d->confirmed_ms = now_ms;
+    }
     d->suspected_last_ms = now_ms;
 }
 

@@ -124,6 +124,7 @@ struct hf_detector {
     uint64_t suspected_ms; /* the first of the standby's UNREACHABLE reports in a row; 0: none */
     uint64_t suspected_last_ms; /* the latest one */
     uint64_t confirmed_ms;      /* the standby's probes are known to have failed until then */
+    uint64_t fresh_at_ms;       /* earlier reports are as old as the last late one */
 };
 
 /* The process has a port to probe, or a different one. Earlier probes no longer count. */

@@ -291,8 +291,9 @@ static void peer_observed(const struct action *a)
     }
     if (is_news || is_failing)
         renew_soon(a->host);
-    uint64_t next_us = started_us + (is_failing                            ? FAILING_PERIOD
-                                     : is_present(a->result) && !is_paused ? PERIOD
+    uint64_t next_us =
+        started_us + (is_failing                                           ? FAILING_PERIOD
+                      : jm->armed || (is_present(a->result) && !is_paused) ? PERIOD
                                                                            : SLOW_PERIOD);
     /* A sleeping thread wakes slightly late. */
     action_in((next_us > sim->now_us ? next_us - sim->now_us : 0) + roll(2 * MS), (int)a->host,

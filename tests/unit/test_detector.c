@@ -191,6 +191,29 @@ HF_TEST(detector, a_delayed_report_does_not_decide)
     cr_assert_eq(report(&b, HF_PROBE_UNREACHABLE), HF_LIVENESS_LOST);
 }
 
+HF_TEST(detector, a_burst_of_reports_after_a_pause_does_not_decide)
+{
+    struct bench b = cut_off(LOST_MS);
+
+    suspect(&b, LOST_MS - 1000);
+    run(&b, 1800);
+    for (int i = 0; i < 3; i++) {
+        cr_assert_eq(report(&b, HF_PROBE_UNREACHABLE), HF_LIVENESS_ALIVE);
+        run(&b, 2);
+    }
+    cr_assert_eq(suspect(&b, REPORT_MS), HF_LIVENESS_LOST);
+}
+
+HF_TEST(detector, a_single_report_before_a_gap_does_not_start_the_timeout)
+{
+    struct bench b = cut_off(LOST_MS);
+
+    report(&b, HF_PROBE_UNREACHABLE);
+    run(&b, 1800);
+    cr_assert_eq(suspect(&b, LOST_MS), HF_LIVENESS_ALIVE);
+    cr_assert_eq(suspect(&b, 2 * REPORT_MS), HF_LIVENESS_LOST);
+}
+
 HF_TEST(detector, without_a_probe_a_closed_session_is_abandoned_after_the_grace)
 {
     struct bench b = closed(HF_PROBE_UNREACHABLE, HF_PROBE_UNREACHABLE, GRACE_MS);

@@ -183,7 +183,7 @@ final class PeerWatch {
             isReported = isNews || isFailing;
             isCutOff = armed && result == Probe.Result.UNREACHABLE && started - unreachableSince >= timeout.toNanos()
                     && started + FAILING_PERIOD - acknowledgedNanos >= timeout.toNanos();
-            period = isFailing ? FAILING_PERIOD : result.isPresent() && !isPaused ? PERIOD : SLOW_PERIOD;
+            period = isFailing ? FAILING_PERIOD : armed || (result.isPresent() && !isPaused) ? PERIOD : SLOW_PERIOD;
         }
         if (isCutOff) {
             cutOff.run();

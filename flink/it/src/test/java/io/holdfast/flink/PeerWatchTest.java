@@ -81,6 +81,14 @@ class PeerWatchTest {
     }
 
     @Test
+    void an_armed_leader_keeps_its_pace_while_its_probes_are_refused() {
+        probe(Result.REPLIED, 1000);
+        probe(Result.REFUSED, 60_000);
+        assertTrue(promises());
+        assertEquals(250 * MILLI, watch.observed("standby", Result.REFUSED, now));
+    }
+
+    @Test
     void short_losses_do_not_add_up() {
         probe(Result.REPLIED, 1000);
         daemonReplies = false;
