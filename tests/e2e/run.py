@@ -81,6 +81,8 @@ def require_recovery_from_object(rig, job, successor):
 def fail_over(rig, job, leader, result):
     """Kills the leader and follows the takeover to the first new checkpoint."""
     tasks = task_count(rig, job)
+    # A kill between Flink's write of _metadata and the commit leaves an unlisted checkpoint. The campaigns cover that moment.
+    wait_checkpoints(leader, 1, leader.lines.mark())
     takeover = Takeover(rig, job, leader)
     rig.say(f"kill -9 of {leader.name}")
     takeover.kill()
