@@ -14,6 +14,7 @@ from pathlib import Path
 from tests.alerts import services
 from tests.lib import messages
 from tests.lib.kube import Authority
+from tests.lib.paths import IN_MEMORY
 from tests.rpc.harness import BOUND_S, CLI, Daemon, JobManager
 
 JOB = "0123456789abcdef" * 2
@@ -56,7 +57,9 @@ class Case(unittest.TestCase):
                         "alerts_email_password__file": self.file("mail.password", password), "alerts_ca__file": str(ca.certificate)}
 
     def daemon(self, **settings):
-        daemon = Daemon(**{**QUICK, **settings})
+        # With so short a pending time, a start that waits for a busy disk would raise no-leader.
+        store = self.enterContext(tempfile.TemporaryDirectory(prefix="holdfast-alerts-", dir=IN_MEMORY))
+        daemon = Daemon(**{"store": f"{store}/store", **QUICK, **settings})
         self.addCleanup(daemon.remove)
         return daemon.start()
 
