@@ -14,8 +14,9 @@ from tests.lib.paths import ROOT
 from tests.runner import long_run, revision
 
 LONG_RUN = ROOT / "docs/internals/long-run.md"
-#: Multiplies the timeout of each suite.
-TIMEOUT_FACTOR = {"ci": 1, "long": 8}
+#: Multiplies the timeout of each suite. A timeout only ends a suite that hangs. On slow cores that it shares with other suites, a
+#: suite can take three times as long as in times.json.
+TIMEOUT_FACTOR = {"ci": 3, "long": 16}
 #: The ci profile samples the simulator's seeds up to this number.
 SIM_SEEDS = 40000
 

@@ -23,7 +23,7 @@ from tests.runner.times import Times
 
 BUILD = ROOT / "build"
 LOGS = BUILD / "test-logs"
-BUILD_TIMEOUT_S = 1800
+BUILD_TIMEOUT_S = 3600
 FETCH_TIMEOUT_S = 3600
 #: The summary repeats the end of each failure, because CI systems often keep only the end of the output.
 REPEATED_LINES = 12

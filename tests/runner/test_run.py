@@ -33,6 +33,11 @@ def test_a_suite_that_would_pass_the_second_time_fails(tmp_path):
     assert (tmp_path / "runs").read_text("ascii") == "42\n"
 
 
+def test_each_timeout_leaves_room_for_a_slow_and_busy_machine():
+    recorded = times.Times("ci")
+    assert [suite.name for suite in table.SUITES if suite.timeout * profiles.TIMEOUT_FACTOR["ci"] < 5 * recorded.weight(suite.name).seconds] == []
+
+
 def test_a_suite_that_uses_an_undeclared_supply_fails():
     this = run.Run([table.Suite("group", "greedy", "quick", None, "exit", 60, ["python3", "-c", USES], "", "")], "ci", 0)
     assert this.all() == 1
