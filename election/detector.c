@@ -6,8 +6,9 @@
 #include <string.h>
 
 enum {
-    /* One refusal can come from a firewall that reloads its rules. */
+    /* A firewall that reloads its rules can refuse connections for several milliseconds. */
     EVIDENCE_NEEDED = 3,
+    EVIDENCE_PAUSE_MS = 10,
     /* Pauses between probes double: up to PAUSE_MS while the process is in doubt, and from there
      * up to HF_DETECTOR_RECHECK_MS while it is connected. */
     PAUSE_MIN_MS = 5,
@@ -187,6 +188,7 @@ void hf_detector_closed(struct hf_detector *d, bool by_peer, uint64_t now_ms)
     d->is_closed = true;
     d->is_closed_by_peer = by_peer;
     d->own.last = HF_PROBE_NONE;
+    d->own.evidence = 0;
     quiet_restart(d, now_ms);
     probe_now(d, now_ms);
 }
@@ -216,7 +218,7 @@ void hf_detector_probed(struct hf_detector *d, enum hf_probe_result result, uint
     if (d->has_inherited_baseline && d->own.evidence >= EVIDENCE_NEEDED)
         return;
     if (d->own.evidence > 0 && result != HF_PROBE_NONE)
-        d->pause_ms = PAUSE_MIN_MS;
+        d->pause_ms = EVIDENCE_PAUSE_MS;
     else if (d->is_inherited && !is_suspected(d, now_ms))
         d->pause_ms = doubled(d->pause_ms, PAUSE_MS, INHERITED_PAUSE_MS);
     else if (d->is_closed || is_suspected(d, now_ms))

@@ -86,10 +86,19 @@ HF_TEST(detector, three_refusals_of_a_port_that_accepted_prove_death)
 {
     struct bench b = closed(HF_PROBE_ACCEPTED, HF_PROBE_REFUSED, 0);
 
-    cr_assert_eq(run(&b, 9), HF_LIVENESS_UNKNOWN);
+    cr_assert_eq(run(&b, 19), HF_LIVENESS_UNKNOWN);
     cr_assert_eq(run(&b, 1), HF_LIVENESS_DEAD);
     hf_detector_connected(&b.detector, b.now_ms);
     cr_assert_eq(run(&b, 0), HF_LIVENESS_DEAD, "the verdict is final");
+}
+
+HF_TEST(detector, refusals_after_two_closed_connections_do_not_add_up)
+{
+    struct bench b = closed(HF_PROBE_REPLIED, HF_PROBE_REFUSED, 0);
+
+    cr_assert_eq(run(&b, 15), HF_LIVENESS_UNKNOWN);
+    hf_detector_closed(&b.detector, true, b.now_ms);
+    cr_assert_eq(run(&b, 15), HF_LIVENESS_UNKNOWN);
 }
 
 HF_TEST(detector, a_port_that_always_refused_proves_nothing)
