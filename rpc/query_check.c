@@ -1,13 +1,15 @@
 #include "rpc/query_check.h"
 
+#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
-/* The names that handlers pass to hf_call_query_number and hf_call_query_true. */
+/* The names that handlers pass to hf_call_query_number and hf_call_query_true, and the other
+ * parameters of strict routes. */
 static const struct parameter {
     const char *name;
-    enum { NUMBER, SWITCH } type;
-    const char *route; /* NULL: any */
+    enum { NUMBER, SWITCH, TEXT } type;
+    const char *route; /* the end of its pattern; NULL: any route that is not strict */
 } parameters[] = {
     {"after", NUMBER, "/v1/audit"},
     {"after", NUMBER, "/v1/usage"},
@@ -18,29 +20,47 @@ static const struct parameter {
     {"newest", NUMBER, NULL},
     {"offset", NUMBER, NULL},
     {"report", NUMBER, NULL},
+    {"channel", TEXT, "/v1/alerts/test"},
     {"contend", SWITCH, NULL},
     {"counts", SWITCH, NULL},
     {"failed", SWITCH, NULL},
     {"failsafe", SWITCH, NULL},
-    {"failsafe_ended", SWITCH, NULL},
+    {"failsafe_ended", SWITCH, "/deletion"},
     {"others", SWITCH, NULL},
     {"paged", SWITCH, NULL},
-    {"purge", SWITCH, NULL},
+    {"purge", SWITCH, HF_ROUTE_CLUSTER},
     {"recent", SWITCH, NULL},
-    {"replace", SWITCH, NULL},
+    {"replace", SWITCH, "/adopt"},
     {"reverse", SWITCH, NULL},
     {"rpc_tls", SWITCH, NULL},
     {"siblings", SWITCH, NULL},
     {"trash", SWITCH, HF_ROUTE_CLUSTER "/jobs/{job}"},
-    {"yarn_ended", SWITCH, NULL},
+    {"yarn_ended", SWITCH, "/deletion"},
 };
 
-static const struct parameter *parameter_find(const char *route, const char *name, size_t size)
+/* Deletions and an administrator's changes accept only their own parameters. Other routes ignore unknown
+ * ones, so that a plugin or a CLI can be newer than the daemon. */
+static bool is_strict(const struct hf_route *route)
+{
+    return strcmp(route->method, "DELETE") == 0 ||
+           (strcmp(route->method, "POST") == 0 &&
+            (route->need == HF_NEED_ADMIN || route->need == HF_NEED_ADMIN_ALL));
+}
+
+static bool belongs_to(const struct parameter *p, const struct hf_route *route)
+{
+    if (p->route == NULL)
+        return !is_strict(route);
+    const char *end = strstr(route->pattern, p->route);
+    return end != NULL && strcmp(end, p->route) == 0;
+}
+
+static const struct parameter *parameter_find(const struct hf_route *route, const char *name,
+                                              size_t size)
 {
     for (size_t i = 0; i < HF_COUNT_OF(parameters); i++) {
         const struct parameter *p = &parameters[i];
-        if (strncmp(p->name, name, size) == 0 && p->name[size] == '\0' &&
-            (p->route == NULL || strcmp(p->route, route) == 0))
+        if (strncmp(p->name, name, size) == 0 && p->name[size] == '\0' && belongs_to(p, route))
             return p;
     }
     return NULL;
@@ -59,13 +79,37 @@ static bool is_valid(const struct parameter *p, const char *encoded, size_t size
            strcasecmp(text, "no") == 0 || strcasecmp(text, "off") == 0 || strcmp(text, "0") == 0;
 }
 
+/* Clients send "{}" or "null" in place of no body. */
+static bool has_unread_body(const struct hf_call *call)
+{
+    const char *length = hf_http_header(call->req, "content-length");
+
+    return (call->route->flags & HF_ROUTE_BODY) == 0 && length != NULL &&
+           strtoull(length, NULL, 10) > strlen("null");
+}
+
 bool hf_query_check(struct hf_call *call)
 {
+    const bool strict = is_strict(call->route);
+    bool is_seen[HF_COUNT_OF(parameters)] = {false};
+
+    if (strict && has_unread_body(call))
+        return hf_call_refuse(call, HF_INVALID, "this route takes no body; see docs/openapi.yaml");
     for (const char *at = hf_http_query(call->req); *at != '\0'; at += *at == '&') {
         const size_t size = strcspn(at, "&");
         const size_t name_size = strcspn(at, "=&");
-        const struct parameter *p = parameter_find(call->route->pattern, at, name_size);
-        if (p != NULL &&
+        const struct parameter *p = parameter_find(call->route, at, name_size);
+        const char *fault = p == NULL                 ? "unknown to this route"
+                            : is_seen[p - parameters] ? "repeated"
+                            : size <= name_size + 1   ? "empty"
+                                                      : NULL;
+        if (strict && size > 0 && fault != NULL)
+            return hf_call_refuse(call, HF_INVALID,
+                                  "the query parameter \"%.*s\" is %s; see docs/openapi.yaml",
+                                  (int)(name_size < 64 ? name_size : 64), at, fault);
+        if (p != NULL)
+            is_seen[p - parameters] = true;
+        if (p != NULL && p->type != TEXT &&
             (name_size == size || !is_valid(p, at + name_size + 1, size - name_size - 1)))
             return hf_call_refuse(
                 call, HF_INVALID, "?%s= must be %s", p->name,

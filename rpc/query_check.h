@@ -1,5 +1,5 @@
-/* rpc/query_check.h: rejects malformed numbers and switches in a query. A handler would take them for
- * absent, so that ?trash=1 would delete permanently. */
+/* rpc/query_check.h: rejects malformed numbers and switches in a query, and a deletion's unknown parameters.
+ * A handler would take them for absent, so that ?trash=1 or ?thrash=true would delete permanently. */
 #ifndef HF_RPC_QUERY_CHECK_H
 #define HF_RPC_QUERY_CHECK_H
 

@@ -13,7 +13,8 @@ uint64_t hf_page_limit(const struct hf_call *call)
     return hf_call_query_number(call, "limit", PAGE_DEFAULT, PAGE_MAX);
 }
 
-bool hf_page_text(struct hf_call *call, const char *name, char *out, size_t size)
+static bool text_of(struct hf_call *call, const char *name, const char *hint, char *out,
+                    size_t size)
 {
     const char *at = hf_http_query(call->req);
     size_t length = strlen(name);
@@ -23,15 +24,19 @@ bool hf_page_text(struct hf_call *call, const char *name, char *out, size_t size
         return true;
     for (; *at != '\0'; at += strcspn(at, "&"), at += *at == '&') {
         if (strncmp(at, name, length) == 0 && at[length] == '=')
-            return hf_call_refuse(call, HF_INVALID,
-                                  "?%s= is too long or malformed; write a slash as %%252F", name);
+            return hf_call_refuse(call, HF_INVALID, "?%s= is too long or malformed%s", name, hint);
     }
     return true;
 }
 
+bool hf_page_text(struct hf_call *call, const char *name, char *out, size_t size)
+{
+    return text_of(call, name, ", or contains a slash", out, size);
+}
+
 bool hf_page_filter(struct hf_call *call, const char *name, char *out, size_t size)
 {
-    if (!hf_page_text(call, name, out, size))
+    if (!text_of(call, name, "; write a slash as %252F", out, size))
         return false;
     for (char *slash = out; (slash = strstr(slash, "%2F")) != NULL;) {
         *slash++ = '/';

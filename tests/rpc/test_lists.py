@@ -75,8 +75,12 @@ class Plugin(unittest.TestCase):
 
     def test_a_misspelled_trash_switch_deletes_nothing(self):
         manager, job = self.managers[0], f"/jobs/{0:032x}"
-        for value in "=1", "=True", "=yes", "":
-            self.assertEqual(manager.call("DELETE", f"{job}?trash{value}")[0], 400)
+        for query in "trash=1", "trash=True", "trash=yes", "trash", "trash=", "thrash=true", "Trash=true", "purge=false", "trash=true&dry_run=true", "trash=false&trash=true":
+            self.assertEqual(manager.call("DELETE", f"{job}?{query}")[0], 400, query)
+        for path in f"{job}/checkpoints", "":
+            self.assertEqual(manager.call("DELETE", f"{path}?trash=true")[0], 400, path)
+        self.assertEqual(manager.call("POST", f"{job}/gc/run?dry_run=true")[0], 400)
+        self.assertEqual(manager.call("DELETE", job, {"trash": True})[0], 400)
         self.assertEqual(len(manager.call("GET", f"{job}/checkpoints")[1]["checkpoints"]), 1)
 
     def test_each_number_and_switch_of_the_handlers_is_checked(self):
