@@ -591,7 +591,8 @@ class Run:
         is_kept = history.end == "fail" and job.is_from_metadata and history.has_directory
         self.counts["failures that keep their checkpoints after a recovery from _metadata"] += is_kept
         if is_kept or (history.externalized and history.end in ("cancel", "fail")):
-            self._kept |= job.files
+            # After an outage, the store can list more checkpoints. Flink's own HA leaves the configured number.
+            self._kept |= {path for checkpoint in job.retained[-history.retained:] for path in checkpoint["files"]}
             if job.retained:
                 successor = (job.retained[-1]["pointer"], job.durable)
         elif left := [path for path in job.files - self._snapshot_files if path.endswith("/_metadata") and os.path.exists(path)]:
