@@ -6,6 +6,7 @@
 #include "daemon/gc/collect_task.h"
 #include "daemon/gc/root_loader.h"
 #include "daemon/usage/known_jobs.h"
+#include "maintenance/sweep/claims.h"
 #include "maintenance/executor/history.h"
 #include "maintenance/usage/report.h"
 #include "rpc/json.h"
@@ -298,6 +299,18 @@ static enum hf_status collector_pause(struct survey_task *task, bool pauses, str
     return hf_slot_ask(task->slot, &question, err);
 }
 
+static void log_claims(const struct hf_survey *survey)
+{
+    size_t jobs = 0;
+
+    for (size_t i = 0; i < survey->count; i++)
+        jobs += survey->directories[i]->kind == HF_SURVEY_JOB &&
+                strcmp(survey->directories[i]->note, HF_CLAIM_NOTE) == 0;
+    if (jobs > 0)
+        hf_log_warn("retention.maybe_claimed", "directory=%s jobs=%zu",
+                    hf_log_quote(survey->uri).text, jobs);
+}
+
 static void retain(struct survey_task *task)
 {
     struct hf_retention_outcome *outcome = &task->outcome;
@@ -321,6 +334,7 @@ static void retain(struct survey_task *task)
     outcome->error.status = status;
     hf_reference_cache_free(task->cache);
     (void)collector_pause(task, false, NULL);
+    log_claims(task->survey);
     if (outcome->files > 0 && task->survey->extent.left_out[0] != '\0')
         hf_log_warn("retention.not_searched", "directory=%s cause=%s",
                     hf_log_quote(task->order.directory.uri).text,

@@ -1,5 +1,5 @@
 /* maintenance/inventory/answer.h: the advice for one job as JSON, as `holdfast recover` and `holdfast
- * checkpoints restore-advice` print it. docs/guides/restore-a-job.md describes the fields. */
+ * checkpoints restore-advice` print it. docs/openapi.yaml describes the fields. */
 #ifndef HF_MAINTENANCE_INVENTORY_ANSWER_H
 #define HF_MAINTENANCE_INVENTORY_ANSWER_H
 

@@ -530,6 +530,7 @@ static void expire(void *arg, struct hf_survey *survey)
         }
         if (d->has_copy)
             d->note = "it has a copy, which is never deleted";
+        d->has_last_checkpoint = is_newest_recorded(entry, d);
         d->is_expired = !d->has_copy && hf_json_text(s->retirement->jobs, d->job)[0] == '\0';
     }
 }

@@ -48,12 +48,14 @@ static void raise_time(json_t *times, const char *job_path, uint64_t time_ms)
         json_object_set_new_nocheck(times, job_path, json_integer((json_int_t)time_ms));
 }
 
-/* A retention expires all checkpoints of a job together. */
 static enum hf_status on_entry(void *arg, const struct hf_gc_plan_entry *entry)
 {
     const struct reading *r = arg;
+    const struct hf_bytes name = HF_BYTES_OF_STRING(hf_location_name(entry->path));
     char path[HF_GC_FILES_PATH_MAX];
 
+    if (entry->is_file && r->run->head.is_tree && !r->run->marks.done && hf_gc_is_uuid(name))
+        return hf_gc_refs_add(&r->removals->planned, name);
     if (!entry->is_file || entry->root > 0 || !hf_gc_is_metadata(entry->path) ||
         hf_gc_path_in(path, NULL, r->run->head.roots[0], entry->path) != HF_OK)
         return HF_OK;
@@ -119,6 +121,7 @@ struct hf_removal hf_removals_find(struct hf_removals *removals, struct hf_gc_fi
         removals->run_times = json_object();
         removals->checkpoint_times = json_object();
         removals->original_times = json_object();
+        hf_gc_refs_init(&removals->planned, HF_GC_REFS_MAX);
     }
     if (above == NULL || hf_gc_path(path, NULL, "%s", job_path) != HF_OK)
         return (struct hf_removal){0};
@@ -148,8 +151,15 @@ uint64_t hf_removals_original_ms(const struct hf_removals *removals, const char 
     return ms != 0 ? ms : entry->modified_ms;
 }
 
+bool hf_removals_is_planned(const struct hf_removals *removals, const struct hf_gc_entry *entry)
+{
+    return removals->planned.count > 0 &&
+           hf_gc_refs_has(&removals->planned, HF_BYTES_OF_STRING(hf_location_name(entry->path)));
+}
+
 void hf_removals_release(struct hf_removals *removals)
 {
+    hf_gc_refs_release(&removals->planned);
     json_decref(removals->read);
     json_decref(removals->run_times);
     json_decref(removals->checkpoint_times);

@@ -5,13 +5,14 @@
 #ifndef HF_MAINTENANCE_SWEEP_CLAIMS_H
 #define HF_MAINTENANCE_SWEEP_CLAIMS_H
 
+#include "gc/sweep/refs.h"
 #include "gc/sweep/sweep.h"
 #include "maintenance/executor/work_dir.h"
 #include "maintenance/roots/roots.h"
 
 #define HF_CLAIM_NOTE                                                                        \
     "a checkpoint of the job is gone, so another job may have claimed its shared files. If " \
-    "none has, pass --unclaimed to `holdfast gc run`"
+    "none has, pass --unclaimed to `holdfast gc run JOB_DIRECTORY`"
 
 /* Whether the root is the daemon's record of a job that was restored from this directory. */
 bool hf_claim_is_recorded(const struct hf_root *root, const char *job_uri);
@@ -23,7 +24,7 @@ uint64_t hf_claim_idle_since(const struct hf_gc_sweep *sweep);
 
 /* What runs have removed in one job's directory. 0: no plan that can be read shows it. */
 struct hf_removal {
-    /* When the latest run that left the job without a checkpoint was written. */
+    /* When the latest run that may have left the job without a checkpoint was written. */
     uint64_t last_run_ms;
     /* When the latest of the removed checkpoints was written. */
     uint64_t checkpoint_ms;
@@ -38,6 +39,8 @@ struct hf_removals {
     json_t *read;
     json_t *run_times;
     json_t *checkpoint_times;
+    /* Read-only: the names of the files that an unfinished run is to remove with their checkpoints. */
+    struct hf_gc_refs planned;
     /* Read-only: the earlier time of each file that an undo has restored in a bucket, by its path. */
     json_t *original_times;
 };
@@ -48,6 +51,8 @@ struct hf_removal hf_removals_find(struct hf_removals *removals, struct hf_gc_fi
  * else its own. Only the plans that hf_removals_find has read count. */
 uint64_t hf_removals_original_ms(const struct hf_removals *removals, const char *job_path,
                                  const struct hf_gc_entry *entry);
+/* Such a run removes the checkpoints first, which have explained its other files. */
+bool hf_removals_is_planned(const struct hf_removals *removals, const struct hf_gc_entry *entry);
 void hf_removals_release(struct hf_removals *removals);
 
 #endif

@@ -108,7 +108,8 @@ static bool is_explained(const struct hf_storage_review *review, uint64_t modifi
 {
     const uint64_t claimed_ms = review->claims.claimed_ms;
 
-    if (review->has_recorded_claim && modified_ms > latest_checkpoint_ms(review))
+    if ((review->has_recorded_claim || review->has_last_checkpoint) &&
+        modified_ms > latest_checkpoint_ms(review))
         return true;
     for (size_t i = 0; i < review->kept.count; i++) {
         const uint64_t kept_ms = review->kept.list[i].modified_ms;
@@ -145,7 +146,8 @@ static enum hf_status take_evidence(void *arg, size_t root, const struct hf_gc_e
             raise_to(&claims->claimed_ms, written_ms);
     } else if (reason != HF_GC_NAMED &&
                hf_gc_is_uuid(HF_BYTES_OF_STRING(hf_location_name(entry->path))) &&
-               is_of_missing_checkpoint(review, written_ms) && !is_explained(review, written_ms)) {
+               is_of_missing_checkpoint(review, written_ms) && !is_explained(review, written_ms) &&
+               !hf_removals_is_planned(review->removals, entry)) {
         raise_to(&claims->unreferenced_ms, written_ms);
     }
     return HF_OK;
@@ -161,8 +163,9 @@ static const struct hf_claim_evidence *evidence_of(struct hf_storage_review *rev
     if (review->kept.count == 0 || claims->unreferenced_ms > 0)
         claims->removed = hf_removals_find(review->removals, review->files, review->store,
                                            review->directories[0]);
-    /* Only the plans show which files have their times from an undo. */
-    if (json_object_size(review->removals->original_times) > 0) {
+    /* Only the plans show which files have their times from an undo, or are being removed. */
+    if (json_object_size(review->removals->original_times) > 0 ||
+        review->removals->planned.count > 0) {
         claims->claimed_ms = claims->unreferenced_ms = 0;
         review->each_file(review->arg, take_evidence, review);
     }
@@ -201,10 +204,35 @@ static bool may_be_claimed(struct hf_storage_review *review, size_t root,
     if (claims->claimed_ms == 0 && claims->has_changelog_claimant &&
         hf_is_changelog_file(root, entry->path))
         return false;
-    if (has_checkpoint)
-        return claims->unreferenced_ms > claims->removed.checkpoint_ms;
+    /* A checkpoint that Holdfast has removed does not explain the files of a later one. */
+    if (claims->unreferenced_ms > claims->removed.checkpoint_ms)
+        return true;
+    if (has_checkpoint || hf_removals_is_planned(review->removals, entry))
+        return false;
     return (claims->claimed_ms > 0 ? claims->unreferenced_ms : entry->modified_ms) >
            claims->removed.last_run_ms;
+}
+
+static enum hf_status stop_at_trace(void *arg, size_t root, const struct hf_gc_entry *entry,
+                                    enum hf_gc_reason reason)
+{
+    struct hf_storage_review *review = arg;
+
+    (void)root;
+    (void)reason;
+    if (!is_claimable(entry) || !is_of_missing_checkpoint(review, entry->modified_ms))
+        return HF_OK;
+    review->claims.is_known = false;
+    return HF_EXISTS;
+}
+
+bool hf_storage_review_finds_claim(struct hf_storage_review *review)
+{
+    /* For most jobs the times alone show that there is no evidence, which saves a lookup per file. */
+    review->claims = (struct hf_claim_evidence){.is_known = true};
+    review->each_file(review->arg, stop_at_trace, review);
+    const struct hf_claim_evidence *claims = evidence_of(review);
+    return claims->unreferenced_ms > claims->removed.checkpoint_ms;
 }
 
 /* ---------------------------------------------------------------------------- the rules */

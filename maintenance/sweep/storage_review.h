@@ -26,10 +26,12 @@ struct hf_storage_review {
     /* The job's ID and state. */
     const char *job;
     enum hf_gc_state state;
-    /* Rule 4 does not apply: the job's checkpoints expire, or the user states that there is no claimant. */
+    /* Rule 4 does not apply: the job expires, or the user states that there is no claimant. */
     bool is_claim_excluded;
     /* The daemon has recorded a job that was restored from this one, and reuses its files. */
     bool has_recorded_claim;
+    /* The job is known to have completed no checkpoint after those in `kept`. */
+    bool has_last_checkpoint;
     /* The checkpoints that the job keeps, in any order. */
     struct hf_gc_checkpoints kept;
     /* The job is active if one of those was written later. See hf_claim_idle_since. */
@@ -56,6 +58,9 @@ struct hf_storage_review {
 /* Whether a file, given by its path below the job's directory `root`, belongs to a changelog. Flink names
  * a changelog directory by the job ID alone, so all jobs with that ID share it. */
 bool hf_is_changelog_file(size_t root, const char *path);
+
+/* For an idle job: whether a checkpoint is gone, and no known claimant explains that. */
+bool hf_storage_review_finds_claim(struct hf_storage_review *review);
 
 /* Returns `reason`, or one that keeps the file. *out_need is the result of rules 1 and 2, and is valid
  * until the next search. */

@@ -486,13 +486,12 @@ static bool is_blocked(const struct hf_surveying *s, const struct hf_surveyed *d
 {
     char uri[HF_GC_FILES_PATH_MAX];
 
-    return s->blocked != NULL || d->is_blocked ||
+    return s->blocked != NULL || d->is_blocked || d->may_be_claimed ||
            hf_stored_roots_corrupt_neighbour(s->links->stored,
                                              hf_survey_uri(&s->is, &d->is, uri)) != NULL;
 }
 
-/* The checkpoints of an expired job are kept if its files are, and then need what they reference. */
-static enum hf_status read_blocked(struct hf_surveying *s, struct hf_error *err)
+enum hf_status hf_survey_links_read_blocked(struct hf_surveying *s, struct hf_error *err)
 {
     enum hf_status status = HF_OK;
 
@@ -551,7 +550,7 @@ enum hf_status hf_survey_links_complete(struct hf_surveying *s, struct hf_error 
         if (status == HF_OK)
             status = read_linked(s, err);
     }
-    return status == HF_OK ? read_blocked(s, err) : status;
+    return status;
 }
 
 struct hf_stored_roots *hf_survey_links_stored(const struct hf_surveying *s)

@@ -23,6 +23,9 @@ HF_MUST_USE enum hf_status hf_survey_links_read_all(struct hf_surveying *s, stru
                                                     struct hf_error *err);
 /* Call after the jobs were swept. Reads all remaining checkpoints and savepoints. */
 HF_MUST_USE enum hf_status hf_survey_links_complete(struct hf_surveying *s, struct hf_error *err);
+/* Call last. An expired job whose files are kept also keeps its checkpoints, so this reads them. */
+HF_MUST_USE enum hf_status hf_survey_links_read_blocked(struct hf_surveying *s,
+                                                        struct hf_error *err);
 
 /* What was read. */
 struct hf_stored_roots *hf_survey_links_stored(const struct hf_surveying *s);

@@ -110,9 +110,14 @@ static enum hf_status classify(struct hf_surveying *s, struct hf_error *err)
     if (status == HF_OK)
         status = hf_survey_links_complete(s, err);
     if (status == HF_OK)
+        status = hf_survey_keep_claimed(s, err);
+    if (status == HF_OK)
+        status = hf_survey_links_read_blocked(s, err);
+    if (status == HF_OK)
         status = hf_survey_judge_others(s, err);
     if (status == HF_OK)
         hf_survey_review_jobs(s);
+    hf_gc_refs_release(&s->expiring);
     for (size_t i = 0; status == HF_OK && i < s->is.count; i++)
         count(&s->is, HF_SURVEYED(s->is.directories[i]));
     return status == HF_OK && s->options->finds_problems ? hf_survey_find_problems(s, err) : status;

@@ -137,8 +137,11 @@ struct hf_survey_directory {
     const struct hf_survey_checkpoint *newest;
     /* Set by the `expire` callback for a JOB in state ENDED, a SAVEPOINT or RESULTS. The files with
      * Flink's names then get HF_GC_EXPIRED, unless they are needed. The survey clears it if a job
-     * writes to the directory, or if any file of a savepoint may be needed. */
+     * writes to the directory or may have claimed a checkpoint there, or if any file of a savepoint
+     * may be needed. */
     bool is_expired;
+    /* Set by `expire` if it knows that the job completed no checkpoint after `newest`. */
+    bool has_last_checkpoint;
 
     /* The remaining members are set after `expire`, which may set a static `note`. */
     struct hf_survey_sum total;

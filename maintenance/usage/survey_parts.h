@@ -35,6 +35,8 @@ struct hf_surveyed {
     uint64_t subsumed_id;
     /* One of its own checkpoints could not be read. */
     bool is_blocked;
+    /* It is old enough to expire, but has the trace of a claim. */
+    bool may_be_claimed;
     /* The listing lacks a file of its newest checkpoint. */
     bool may_lack_files;
     bool not_added;
@@ -68,6 +70,8 @@ struct hf_surveying {
     struct hf_survey is;
     /* Valid while the survey runs. */
     const struct hf_survey_options *options;
+    /* The names of files that look like the trace of a claim, but that an expiring checkpoint references. */
+    struct hf_gc_refs expiring;
     struct hf_reference_cache *cache;
     struct hf_location *top;
     /* The texts of the directories. */
@@ -138,6 +142,10 @@ void hf_survey_add_own_roots(const struct hf_surveying *s, const struct hf_surve
                              struct hf_roots *out);
 /* Judges the files of each job by its own checkpoints and the roots. */
 HF_MUST_USE enum hf_status hf_survey_sweep_jobs(struct hf_surveying *s, struct hf_error *err);
+/* Sets `may_be_claimed`, and keeps the files of those jobs. */
+HF_MUST_USE enum hf_status hf_survey_keep_claimed(struct hf_surveying *s, struct hf_error *err);
+/* Fills `expiring` for the jobs with `may_be_claimed`. */
+HF_MUST_USE enum hf_status hf_survey_read_expiring(struct hf_surveying *s, struct hf_error *err);
 /* Overrides the reasons of each job's files by the evidence on the storage. */
 void hf_survey_review_jobs(struct hf_surveying *s);
 /* Judges the files of all other directories. */

@@ -108,6 +108,109 @@ class MissingCheckpoints(DistantClaims):
         self.assert_deleted(garbage)
 
 
+class ExpiringLenders(DistantClaims):
+    def lend(self, numbers, claimed, directory=None, inherited=()):
+        """The claimed checkpoint is incremental, so the claimant also uses the files of the earlier ones. Returns its checkpoint."""
+        files = list(inherited)
+        for number in numbers:
+            self.clock.advance(wall=HOUR)
+            files = [*files, self.state_file(f"{self.deep}/{JOB_A}/shared")]
+            self.checkpoint(f"{self.deep}/{JOB_A}", number, files)
+            if number == claimed:
+                lent, files = files, files[:-1]
+        shutil.rmtree(f"{self.deep}/{JOB_A}/chk-{claimed}")
+        self.clock.advance(wall=HOUR)
+        return self.checkpoint(f"{directory or self.cp2}/{JOB_B}", 9, lent)
+
+    def test_a_job_with_the_trace_of_a_claim_expires_only_when_it_is_released(self):
+        for numbers in (3, 4), (2, 3, 4), (3, 4, 5), (3, 4, 1):
+            self.reset()
+            green, other = self.lend(numbers, 4), self.checkpoint(f"{self.deep}/{JOB_C}", 1)
+            for _ in range(2):
+                self.assertIn("--unclaimed", self.retain(self.deep, "--no-ha").output)
+                self.assertEqual(self.attempt("prune", self.deep, "--no-ha", *MONTH, "--yes", user=CRON).code, 0)
+            self.assert_intact(green)
+            self.assert_intact(f"{self.deep}/{JOB_A}/chk-3")
+            self.assert_deleted(other)
+            self.retain(self.deep, "--no-ha", "--unclaimed")
+            self.assert_deleted(f"{self.deep}/{JOB_A}")
+
+    def test_such_a_job_keeps_the_files_that_it_has_borrowed(self):
+        _, borrowed = self.later(f"{self.deep}/{JOB_C}", 1)
+        green = self.lend((3, 4), 4, inherited=[borrowed])
+        self.retain(self.deep, "--no-ha")
+        self.assert_intact(green)
+
+    def test_the_job_expires_if_the_claimant_is_found(self):
+        green = self.lend((3, 4), 4)
+        self.retain(self.deep, "--no-ha", "--storage", self.cp2)
+        self.assert_intact(green)
+        self.assert_deleted(f"{self.deep}/{JOB_A}/chk-3")
+
+    def test_the_job_expires_together_with_its_claimant(self):
+        for numbers in (3, 4), (4,):
+            self.reset()
+            green = self.lend(numbers, 4, self.deep)
+            self.retain(self.deep, "--no-ha")
+            self.assert_deleted(green, f"{self.deep}/{JOB_A}")
+
+    def assert_survives_cleanups(self, green):
+        for result in self.retain(self.deep, "--no-ha"), self.sweep(self.deep):
+            self.assertIn("--unclaimed", result.output)
+        self.assert_intact(green)
+
+    def test_the_deletion_of_the_remaining_checkpoint_does_not_explain_a_later_one(self):
+        green = self.lend((3, 4), 4)
+        self.prepare("checkpoints", "delete", f"{self.deep}/{JOB_A}/chk-3", "--ended")
+        self.assert_survives_cleanups(green)
+
+    def test_a_checkpoint_that_a_retention_has_spared_can_be_claimed(self):
+        expired, _ = self.later(f"{self.deep}/{JOB_A}", 3)
+        spared, lent = self.later(f"{self.deep}/{JOB_A}", 4)
+        self.retain(self.deep, "--no-ha", "--also", spared)
+        self.assert_deleted(expired)
+        shutil.rmtree(spared)
+        self.assert_survives_cleanups(self.checkpoint(f"{self.cp2}/{JOB_B}", 9, [lent]))
+
+    def test_the_files_of_an_expired_job_outlast_the_claim_of_its_claimant(self):
+        blue = self.lend((3, 4), 4, self.deep)
+        self.retain(self.deep, "--no-ha", "--keep", "1")
+        self.assert_deleted(f"{self.deep}/{JOB_A}/chk-3")
+        green = self.checkpoint(f"{self.cp2}/{JOB_C}", 10, [path for path in self.storage.checkpoint_files(blue) if JOB_A in path])
+        shutil.rmtree(blue)
+        self.assert_survives_cleanups(green)
+
+    def test_a_gap_without_files_of_its_own_is_no_trace(self):
+        for number in 3, 5:
+            self.later(f"{self.deep}/{JOB_A}", number)
+        self.retain(self.deep, "--no-ha")
+        self.assert_deleted(f"{self.deep}/{JOB_A}")
+
+    def test_a_restore_path_that_is_gone_is_a_trace(self):
+        green = self.lend((3, 4), 3)
+        self.storage.write(f"{self.storage.root}/teams/a/ha/green/submittedJobGraph0123456789ab",
+                           flink_format.job_graph("green", claims=self.uri(f"{self.deep}/{JOB_A}/chk-3")))
+        self.retain(self.deep, "--no-ha")
+        self.assert_intact(green)
+
+    def test_a_retirement_keeps_a_claimed_gap_and_deletes_an_aborted_checkpoint(self):
+        for has_gap in True, False:
+            self.reset()
+            job = PluginJob(self, "blue", JOB_A, self.deep)
+            green = self.lend((3, 4), 4) if has_gap else None
+            self.wait(HOUR)
+            job.complete(5, [job.shared_file()])
+            self.wait(HOUR)
+            aborted = job.shared_file()
+            job.suspend()
+            self.clock.advance(wall=1)
+            self.holdfast("clusters", "delete", "blue", "--with-files")
+            if has_gap:
+                self.assert_intact(green)
+            else:
+                self.assert_deleted(aborted)
+
+
 class SecondClaimants(DistantClaims):
     """One claimant is beside the lender, and the other is outside the search."""
 
