@@ -79,6 +79,8 @@ _REASONS = {
             "testResetCausesLost", "testInjectedWatchedEvent", "testKillSession", "testReconnectWithoutExpiration",
             "testSessionExpirationFromTimeout", "testSessionExpirationFromTimeoutWithRestart")),
         "TestLeaderLatch.testNoServerAtStart()",  # signals before it counts; on a busy machine, it fails in half of the runs on ZooKeeper
+        # Expires the session while the second lock is being acquired. On a busy machine, 1 % of these scenarios fail on ZooKeeper too.
+        "TestInterProcessSemaphoreMutex.testKilledSession()",
         "TestSharedCount.testMultiClients()",  # Curator reads the value once more when it hears that it is connected
         "TestInterProcessMutex.testReentrantSingleLock()"),  # gives its lock back before it takes its mark away
     "does not fit the released jars of Curator, Mockito or Java, before it asks a server: so it is on ZooKeeper": (
