@@ -341,8 +341,10 @@ static enum hf_status note_reclaimable(void *arg, const struct hf_gc_entry *entr
 
 static enum hf_status survey_again(struct applying *a, struct hf_error *err)
 {
-    const struct hf_survey_options options = {
-        .expire = expire_planned, .expire_arg = a->run, .is_for_deletion = true};
+    const struct hf_survey_options options = {.expire = expire_planned,
+                                              .expire_arg = a->run,
+                                              .is_for_deletion = true,
+                                              .store = a->apply->store};
     const uint64_t begin_ms = hf_clock_now_ms();
     struct hf_survey *survey = NULL;
 

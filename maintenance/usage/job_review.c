@@ -119,6 +119,7 @@ static void reviewing_init(struct reviewing *r, struct hf_surveying *s, struct h
         .has_last_checkpoint = d->is.has_last_checkpoint && d->is.checkpoint_count > 0,
         .idle_since_ms = d->is.state == HF_SURVEY_ENDED ? UINT64_MAX : d->idle_since_ms,
         .removals = removals,
+        .store = s->options->store,
         .each_file = each_file,
         .arg = r};
     for (size_t i = 0; i < d->is.checkpoint_count; i++) {

@@ -154,6 +154,17 @@ class ExpiringLenders(DistantClaims):
             self.retain(self.deep, "--no-ha")
             self.assert_deleted(green, f"{self.deep}/{JOB_A}")
 
+    def test_a_slow_run_does_not_take_its_own_deletions_for_a_claim(self):
+        for options in (), ("--delete",):
+            self.reset(in_bucket=True)
+            _, shared = self.later(f"{self.cp1}/{JOB_A}", 3)
+            self.clock.advance(wall=40 * DAY)
+            result = self.during_bucket_request(
+                lambda request: request.method in ("DELETE", "POST") and not os.path.exists(f"{self.cp1}/{JOB_A}/chk-3/_metadata"),
+                lambda: self.clock.advance(monotonic=40), "gc", "run", "--folder", self.uri(self.cp1), "--no-ha", *MONTH, *options)
+            self.check(result.code == 0, "the run failed")
+            self.assert_deleted(shared)
+
     def assert_survives_cleanups(self, green):
         for result in self.retain(self.deep, "--no-ha"), self.sweep(self.deep):
             self.assertIn("--unclaimed", result.output)
