@@ -53,6 +53,25 @@ enum hf_status hf_gc_history_read(struct hf_gc_store *store, const char *id,
                            : status;
 }
 
+void hf_gc_history_each_store(struct hf_gc_files *files, const char *path,
+                              void (*visit)(void *arg, const char *directory,
+                                            struct hf_gc_store *store),
+                              void *arg)
+{
+    hf_auto_free struct hf_gc_store *store = hf_calloc(1, sizeof *store);
+    char directory[HF_GC_FILES_PATH_MAX];
+
+    if (store == NULL || hf_gc_path(directory, NULL, "%s", path) != HF_OK)
+        return;
+    for (char *slash; (slash = strrchr(directory, '/')) != NULL;) {
+        if (files->ops->resolve != NULL)
+            hf_gc_store_init(store, directory);
+        hf_gc_store_attach(store, files, directory);
+        *slash = '\0';
+        visit(arg, directory, store);
+    }
+}
+
 bool hf_gc_history_is_of(const struct hf_gc_history *plan, const char *job)
 {
     const char *slash = !plan->head.inside ? strrchr(plan->head.roots[0], '/') : NULL;
@@ -443,8 +462,8 @@ static enum hf_status verify_one(void *arg, size_t index, struct hf_error *err)
     if (w->result.verdicts.text[HF_UNDO_MISSING][0] != '\0')
         return HF_OK;
     enum hf_status status = hf_gc_path_in(path, err, w->run.head.roots[0], w->restored[index]);
-    return status == HF_OK ? hf_undo_verdict_add(w->store, w->others, path, w->lacks_moved_file,
-                                                 &w->result.verdicts, err)
+    return status == HF_OK ? hf_undo_verdict_add(w->store, w->run.id, w->others, path,
+                                                 w->lacks_moved_file, &w->result.verdicts, err)
                            : status;
 }
 

@@ -32,6 +32,12 @@ HF_MUST_USE enum hf_status hf_gc_history_list(struct hf_gc_store *store,
                                               hf_gc_history_visit visit, void *arg,
                                               struct hf_error *err);
 
+/* Calls `visit` with the store of each directory above `path`, whether or not it exists. */
+void hf_gc_history_each_store(struct hf_gc_files *files, const char *path,
+                              void (*visit)(void *arg, const char *directory,
+                                            struct hf_gc_store *store),
+                              void *arg);
+
 /* Reads one plan. HF_NOT_FOUND: there is no such plan. */
 HF_MUST_USE enum hf_status hf_gc_history_read(struct hf_gc_store *store, const char *id,
                                               enum hf_gc_history_depth depth,

@@ -2,6 +2,7 @@
 
 #include "backends/common/json_buf.h"
 #include "base/mutant.h"
+#include "maintenance/executor/history.h"
 #include "maintenance/storage/files_object.h"
 #include "maintenance/storage/mounts.h"
 #include "maintenance/verify/verifier.h"
@@ -78,6 +79,55 @@ static enum hf_status find_in_trash(const struct hf_gc_store *store, const char 
     return status;
 }
 
+struct plan_search {
+    const char *own_run;
+    const char *name; /* with its slash */
+    struct hf_gc_store *store;
+    bool is_found;
+};
+
+static enum hf_status search_entry(void *arg, const struct hf_gc_plan_entry *entry)
+{
+    struct plan_search *s = arg;
+    const char *name = strrchr(entry->path, '/');
+
+    s->is_found = s->is_found || (name != NULL && strcmp(name, s->name) == 0);
+    return s->is_found ? HF_EXISTS : HF_OK;
+}
+
+static enum hf_status search_plan(void *arg, const struct hf_gc_history *run)
+{
+    struct plan_search *s = arg;
+    struct hf_gc_plan_head head;
+    struct hf_error ignored;
+
+    if (!s->is_found && !run->marks.undone && strcmp(run->id, s->own_run) != 0)
+        (void)!hf_gc_plan_read(s->store, run->id, &head, search_entry, s, &ignored);
+    return HF_OK;
+}
+
+static void search_store(void *arg, const char *directory, struct hf_gc_store *store)
+{
+    struct plan_search *s = arg;
+    struct hf_error ignored;
+
+    (void)directory;
+    s->store = store;
+    if (!s->is_found)
+        (void)!hf_gc_history_list(store, HF_GC_HEADS, search_plan, s, &ignored);
+}
+
+/* The other run may have skipped the trash, or may have covered another directory. The name of an
+ * exclusive file is a UUID. */
+static bool is_in_another_plan(const struct hf_gc_store *store, const char *run,
+                               const char *metadata, const char *file)
+{
+    struct plan_search s = {.own_run = run, .name = strrchr(file, '/')};
+
+    hf_gc_history_each_store(store->files, metadata, search_store, &s);
+    return s.is_found;
+}
+
 /* Compares only the names of the directories, because the paths may be spelled differently. */
 static bool is_exclusive(const char *file, const char *directory)
 {
@@ -127,9 +177,10 @@ static enum hf_status classify(const struct hf_gc_store *store, const struct hf_
     return HF_OK;
 }
 
-enum hf_status hf_undo_verdict_add(const struct hf_gc_store *store, struct hf_files_by_uri *others,
-                                   const char *metadata, bool lacks_moved_file,
-                                   struct hf_undo_verdicts *verdicts, struct hf_error *err)
+enum hf_status hf_undo_verdict_add(const struct hf_gc_store *store, const char *run,
+                                   struct hf_files_by_uri *others, const char *metadata,
+                                   bool lacks_moved_file, struct hf_undo_verdicts *verdicts,
+                                   struct hf_error *err)
 {
     const char *storage = hf_files_object_uri(store->files);
     char uri[HF_GC_FILES_PATH_MAX];
@@ -147,6 +198,10 @@ enum hf_status hf_undo_verdict_add(const struct hf_gc_store *store, struct hf_fi
         status = store->files->ops->stat(store->files, metadata, &entry, err);
     if (v.verdict != HF_RESTORABLE && status == HF_OK)
         status = classify(store, &v, lacks_moved_file, &fault, &file, err);
+    /* On remote storage, a run that skips the trash leaves no plan, so none can be ruled out. */
+    if (fault == HF_UNDO_INCOMPLETE && file != NULL &&
+        (hf_gc_store_is_remote(store) || is_in_another_plan(store, run, metadata, file)))
+        fault = HF_UNDO_MISSING;
     if (status == HF_OK && fault != HF_UNDO_FAULT_COUNT && verdicts->text[fault][0] == '\0')
         snprintf(verdicts->text[fault], sizeof verdicts->text[fault],
                  "%.150s was restored, but %s%.*s", metadata,

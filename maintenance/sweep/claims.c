@@ -1,6 +1,5 @@
 #include "maintenance/sweep/claims.h"
 
-#include "base/memory.h"
 #include "maintenance/executor/history.h"
 #include "maintenance/roots/locations.h"
 
@@ -110,12 +109,17 @@ static void read_plans(struct hf_removals *removals, struct hf_gc_store *store)
                               &(struct reading){.removals = removals, .store = store}, &ignored);
 }
 
+static void on_store(void *arg, const char *directory, struct hf_gc_store *store)
+{
+    struct hf_removals *removals = arg;
+
+    if (removals->may_have_plans == NULL || removals->may_have_plans(removals->arg, directory))
+        read_plans(removals, store);
+}
+
 struct hf_removal hf_removals_find(struct hf_removals *removals, struct hf_gc_files *files,
                                    struct hf_gc_store *store, const char *job_path)
 {
-    hf_auto_free struct hf_gc_store *above = hf_calloc(1, sizeof *above);
-    char path[HF_GC_FILES_PATH_MAX];
-
     if (removals->read == NULL) {
         removals->read = json_object();
         removals->run_times = json_object();
@@ -123,18 +127,9 @@ struct hf_removal hf_removals_find(struct hf_removals *removals, struct hf_gc_fi
         removals->original_times = json_object();
         hf_gc_refs_init(&removals->planned, HF_GC_REFS_MAX);
     }
-    if (above == NULL || hf_gc_path(path, NULL, "%s", job_path) != HF_OK)
-        return (struct hf_removal){0};
     if (store != NULL)
         read_plans(removals, store);
-    for (char *slash; (slash = strrchr(path, '/')) != NULL;) {
-        if (files->ops->resolve != NULL)
-            hf_gc_store_init(above, path);
-        hf_gc_store_attach(above, files, path);
-        *slash = '\0';
-        if (removals->may_have_plans == NULL || removals->may_have_plans(removals->arg, path))
-            read_plans(removals, above);
-    }
+    hf_gc_history_each_store(files, job_path, on_store, removals);
     return (struct hf_removal){time_of(removals->run_times, job_path),
                                time_of(removals->checkpoint_times, job_path)};
 }

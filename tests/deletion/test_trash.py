@@ -241,6 +241,20 @@ class Trash(TrashScenario):
         result = self.holdfast("undo", deletion)
         self.check(result.code == 5 and os.path.basename(exclusive) in result.output, "the undo did not report the missing file")
 
+    def test_undo_fails_if_a_later_run_has_removed_the_exclusive_file(self):
+        job, tree = ("--job-folder", f"{self.cp1}/{JOB_A}", "--ended"), ("--folder", self.storage.root, "--no-ha", "--older-than", "1d")
+        for in_bucket, scope, directory, *options in (False, *job, "--delete"), (False, *tree), (False, *tree, "--delete"), (True, *job, "--delete"):
+            self.reset(in_bucket=in_bucket)
+            checkpoint = self.checkpoint(f"{self.cp1}/{JOB_A}", 4)
+            _, exclusive = self.storage.checkpoint_files(checkpoint)
+            os.rename(exclusive, aside := f"{self.sandbox.work}/aside")
+            deletion = self.undo_id(self.prepare("checkpoints", "delete", self.uri(checkpoint), "--ended"))
+            os.renames(aside, exclusive)
+            self.clock.advance(wall=2 * DAY)
+            self.prepare("gc", "run", scope, self.uri(directory), *options)
+            self.assert_deleted(exclusive)
+            self.check(self.holdfast("undo", deletion).code == 5, "the undo did not fail")
+
     def test_undo_warns_if_the_exclusive_file_is_in_no_trash(self):
         checkpoint = self.checkpoint(f"{self.cp1}/{JOB_A}", 4)
         _, exclusive = self.storage.checkpoint_files(checkpoint)
