@@ -312,6 +312,7 @@ class InBucket(PluginJob):
         return self.verify(verdict, checkpoint, *self.config), len(self.plan.seen)
 
     def test_many_files_cost_about_as_much_as_their_listing(self):
+        self.config[1].write_text(self.config[1].read_text() + "s3.timeout: 60s\n")  # this server reads the whole directory for each page
         files = sorted(self.put(f"{JOB}/shared/{uuid.uuid4()}") for _ in range(SETTINGS["files"]))
         checkpoint = self.write_checkpoint(7, files)
         _, count = self.requests(RESTORABLE, checkpoint)
