@@ -839,6 +839,18 @@ static void session_resume(struct hf_znode_client *client, const struct hf_znode
     }
 }
 
+/* A standby resumes a connection although the session has since written through another one. That
+ * write has replaced the record by which a repeated request would be recognized. */
+static bool is_superseded(const struct hf_znode_client *client,
+                          const struct hf_znode_connect *hello)
+{
+    struct hf_znode_last last;
+
+    return client->relayed.answered > 0 &&
+           hf_znode_last_get(client->core->shown, hello->session, &last) &&
+           last.relay != client->relayed.id && last.revision > hello->last_zxid;
+}
+
 static void client_connect(struct hf_znode_client *client, struct hf_bytes frame)
 {
     struct hf_znode_connect hello;
@@ -856,6 +868,8 @@ static void client_connect(struct hf_znode_client *client, struct hf_bytes frame
         hf_znode_client_close(client,
                               "the client has seen a later zxid than this store has, for example "
                               "after a migration from ZooKeeper: restart the client process");
+    else if (is_superseded(client, &hello))
+        hf_znode_client_close(client, "the session has moved to another connection");
     else if (hello.session != 0)
         session_resume(client, &hello);
     else

@@ -50,6 +50,7 @@ struct hf_znode_relay {
     bool is_proving; /* by SASL, whose exchange is not over */
     bool is_served;
     bool leaves;
+    bool has_timed_out;
     const char *why;
 };
 
@@ -204,6 +205,14 @@ void hf_znode_relay_killed(struct hf_buf *out)
     header_say(out, HF_ZNODE_XID_RELAY, HF_ZNODE_OP_KILLED);
 }
 
+/* A client disconnects after two thirds of the timeout, and continues its session elsewhere. Its old
+ * requests must not be executed after that. */
+void hf_znode_relay_note_silence(struct hf_znode_relay *relay, uint64_t silent_ms)
+{
+    if (relay->session != 0 && silent_ms >= relay->timeout_ms / 3 * 2)
+        relay->has_timed_out = true;
+}
+
 /* The leading replica looks at nothing behind the first frame before the session is there, and at
  * all the rest in its order. */
 bool hf_znode_relay_begin(struct hf_znode_relay *relay, uint64_t silent_ms, struct hf_buf *out)
@@ -211,9 +220,8 @@ bool hf_znode_relay_begin(struct hf_znode_relay *relay, uint64_t silent_ms, stru
     const struct call *call;
 
     relay->is_served = false;
-    /* Clients go after two thirds of the time-out. Their session goes on elsewhere then, and their
-     * requests must not be carried out so late. */
-    if (relay->session != 0 && silent_ms >= relay->timeout_ms / 3 * 2)
+    hf_znode_relay_note_silence(relay, silent_ms);
+    if (relay->has_timed_out)
         return over(relay,
                     "the client received no response for so long that it must have timed out");
     if (relay->has_persistent)

@@ -26,6 +26,10 @@ struct hf_znode_relay;
 struct hf_znode_relay *hf_znode_relay_new(uint64_t id);
 void hf_znode_relay_free(struct hf_znode_relay *relay);
 
+/* Call before sending to the client, with the time since the previous send. A frame that is forwarded
+ * after a pause of this replica does not bring back a client that has timed out. */
+void hf_znode_relay_note_silence(struct hf_znode_relay *relay, uint64_t silent_ms);
+
 /* These append whole frames to `out`. False: the client's connection is to be closed when it has
  * got what there is for it; see hf_znode_relay_why. Nothing more may be passed then. */
 

@@ -37,6 +37,8 @@ static void relay_over(struct hf_relay *relay)
 
 static void send_all(struct hf_relay *relay)
 {
+    if (relay->conn->told_ms != 0)
+        hf_znode_relay_note_silence(relay->state, hf_clock_now_ms() - relay->conn->told_ms);
     if (relay->out.size > 0)
         hf_server_conn_send(relay->conn, hf_buf_bytes(&relay->out));
     hf_buf_release(&relay->out);

@@ -79,6 +79,8 @@ static void conn_send(struct conn *conn, struct hf_bytes frames, uint64_t said_u
 {
     if (conn->is_last || conn->probed_until_ms != 0 || conn->door->replica->crash)
         return;
+    if (conn->relay != NULL && conn->told_ms != 0)
+        hf_znode_relay_note_silence(conn->relay, now_ms(conn->door) - conn->told_ms);
     conn->told_ms = now_ms(conn->door);
     wire_send(conn->wire, 1, frames, said_us);
 }

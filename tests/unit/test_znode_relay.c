@@ -96,3 +96,20 @@ HF_TEST(znode_relay, what_changed_since_is_asked_for_until_all_lists_of_watches_
     hf_znode_relay_free(relay);
     hf_buf_release(&out);
 }
+
+HF_TEST(znode_relay, a_late_response_does_not_end_a_timeout)
+{
+    static const uint8_t hello[44] = {[27] = HF_ZNODE_PASSWORD_SIZE};
+
+    hf_buf_init(&out, 4096);
+    relay = hf_znode_relay_new(1);
+    cr_assert(hf_znode_relay_request(relay, (struct hf_bytes){hello, sizeof hello}, NULL));
+    cr_assert(hf_znode_relay_begin(relay, 0, &out));
+    greeted();
+    asks(1, HF_ZNODE_OP_GET_DATA, "/a");
+    answered(1, 5, "x");
+    hf_znode_relay_note_silence(relay, 6666);
+    cr_assert_not(hf_znode_relay_begin(relay, 0, &out));
+    hf_znode_relay_free(relay);
+    hf_buf_release(&out);
+}
