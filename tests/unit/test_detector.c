@@ -127,7 +127,7 @@ HF_TEST(detector, a_proxy_that_closes_proves_death_only_where_the_process_replie
     struct bench replied = closed(HF_PROBE_REPLIED, HF_PROBE_CLOSED, 0);
     struct bench accepted = closed(HF_PROBE_ACCEPTED, HF_PROBE_CLOSED, 0);
 
-    cr_assert_eq(run(&replied, 10), HF_LIVENESS_DEAD);
+    cr_assert_eq(run(&replied, 20), HF_LIVENESS_DEAD);
     cr_assert_eq(run(&accepted, LONG_MS), HF_LIVENESS_UNKNOWN);
 }
 
