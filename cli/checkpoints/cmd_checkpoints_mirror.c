@@ -96,15 +96,14 @@ static void print_job(const struct hf_cli *cli, const json_t *job, long long id)
 }
 
 /* Returns the job's failure. A directory without a checkpoint has none, and adds no entry. */
-static enum hf_status mirror_job(struct mirroring *m, size_t index, json_t *entries)
+static enum hf_status report_job(struct mirroring *m, size_t index, json_t *entries)
 {
     struct hf_cli_mirrored *mirrored = &m->jobs.at[index];
     const struct hf_mirror_job job = hf_cli_mirror_job(&m->jobs, index);
     const struct hf_mirror_work *work = &mirrored->state.work;
-    struct hf_error err = {0};
+    struct hf_error err = mirrored->outcome;
+    enum hf_status status = err.status;
 
-    enum hf_status status = hf_mirror_run(m->mirror, &job, &mirrored->state, &err);
-    hf_cli_progress_end(&m->progress);
     m->has_copied |= mirrored->state.points > 0;
     if (status == HF_NOT_FOUND)
         return HF_OK;
@@ -140,6 +139,48 @@ static enum hf_status mirror_job(struct mirroring *m, size_t index, json_t *entr
         print_job(m->cli, entry, (long long)work->published_id);
     json_array_append_new(entries, entry);
     return status;
+}
+
+/* With --follow, the next pass continues a deferred cleanup. */
+static bool is_deferred(const struct mirroring *m, size_t index)
+{
+    return m->jobs.at[index].state.work.has_deferred && !m->cli->opt.follow;
+}
+
+static void resume_cleanups(struct mirroring *m)
+{
+    hf_mirror_reload_roots(m->mirror);
+    for (size_t i = 0; i < m->jobs.count; i++) {
+        const struct hf_mirror_job job = hf_cli_mirror_job(&m->jobs, i);
+        if (is_deferred(m, i))
+            hf_mirror_resume_cleanup(m->mirror, &job, &m->jobs.at[i].state);
+    }
+}
+
+static int worse_code(int code, enum hf_status status)
+{
+    return hf_status_exit(status) > code ? hf_status_exit(status) : code;
+}
+
+/* Reports the jobs in their order, each as soon as possible. Returns the exit code. */
+static int mirror_jobs(struct mirroring *m, json_t *entries)
+{
+    int code = m->jobs.is_incomplete ? hf_status_exit(HF_UNAVAILABLE) : 0;
+    size_t reported = 0;
+
+    for (size_t i = 0; i < m->jobs.count; i++) {
+        struct hf_cli_mirrored *one = &m->jobs.at[i];
+        const struct hf_mirror_job job = hf_cli_mirror_job(&m->jobs, i);
+        one->outcome.status = hf_mirror_run(m->mirror, &job, &one->state, &one->outcome);
+        hf_cli_progress_end(&m->progress);
+        if (reported == i && !is_deferred(m, i))
+            code = worse_code(code, report_job(m, reported++, entries));
+    }
+    for (int round = 0; reported < m->jobs.count && round < HF_MIRROR_CLEANUP_ROUNDS; round++)
+        resume_cleanups(m);
+    while (reported < m->jobs.count)
+        code = worse_code(code, report_job(m, reported++, entries));
+    return code;
 }
 
 /* A daemon that mirrors to the same directory knows which marks it must have. The copying does not
@@ -179,11 +220,7 @@ static int mirror_all(struct mirroring *m)
     if (status == HF_OK)
         status = hf_cli_mirror_jobs_find(&m->jobs, &err);
     m->is_misused = status == HF_INVALID;
-    int code = m->jobs.is_incomplete ? hf_status_exit(HF_UNAVAILABLE) : 0;
-    for (size_t i = 0; status == HF_OK && i < m->jobs.count; i++) {
-        const int own = hf_status_exit(mirror_job(m, i, entries));
-        code = own > code ? own : code;
-    }
+    const int code = status == HF_OK ? mirror_jobs(m, entries) : 0;
     if (status == HF_OK && m->has_copied && !m->cli->opt.dry_run)
         hf_mirror_mount_remember(&m->mount);
     if (status == HF_OK && code == 0 && json_array_size(entries) == 0 && !m->cli->opt.follow)

@@ -10,6 +10,7 @@ struct hf_cli_mirrored {
     char *directory;
     char id[HF_GC_JOB_SIZE + 1]; /* "": the directory is not named after a job */
     struct hf_mirror_state state;
+    struct hf_error outcome; /* of the last hf_mirror_run */
     /* The hash of the problem that was last reported. */
     uint64_t reported;
     bool has_doubted;

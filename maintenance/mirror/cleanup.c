@@ -183,8 +183,7 @@ static enum hf_status choose_expired(struct cleaning *c,
 }
 
 /* A job may have been restored since the roots were loaded. If another load would take too long, only
- * the restore points are deleted that had expired before the last load. The first cleanup of a job
- * always loads the roots, because the process may not run a second one. */
+ * the restore points are deleted that had expired before the last load. */
 static void await_roots(struct cleaning *c, const struct hf_mirror_job *job,
                         const struct hf_mirror_retention *retention, struct hf_mirror_state *state,
                         bool *is_expired)
@@ -198,9 +197,9 @@ static void await_roots(struct cleaning *c, const struct hf_mirror_job *job,
 
     for (size_t i = 0; i < s->point_count; i++)
         has_visible |= is_expired[i] && s->points[i].is_visible;
-    const bool is_current = !has_visible || HF_MUTANT(mirror_keeps_old_roots) ||
-                            hf_mirror_deleter_refresh(
-                                c->deleter, now_ms, job->has_ended || state->seen_point[0] == '\0');
+    const bool is_current = !has_visible || c->deleter->recheck.dry_run ||
+                            HF_MUTANT(mirror_keeps_old_roots) ||
+                            hf_mirror_deleter_refresh(c->deleter, now_ms, job->has_ended);
     const bool has_reloaded = hf_mirror_deleter_is_newer(c->deleter, state->seen_at_ms);
     for (size_t i = s->point_count; !is_current && i-- > 0;) {
         is_covered |= has_reloaded && strcmp(s->points[i].name, state->seen_point) == 0;

@@ -23,6 +23,7 @@
 #include "maintenance/storage/mounts.h"
 
 #include <string.h>
+#include <uv.h>
 
 /* Flink closes a merged file only after the checkpoint has completed, and an object is invisible
  * until then. */
@@ -788,6 +789,8 @@ static void clean(struct run *r)
     r->has_garbage = !hf_mirror_clean(&r->series, r->job, &retention, &m->deleter, &m->teams,
                                       &m->claimants, r->state);
     r->needs_repair = newest != hf_mirror_series_newest(&r->series);
+    /* A resumed cleanup would not know the faults. */
+    r->state->work.has_deferred = r->has_garbage && json_object_size(r->faults) == 0;
     report(r);
 }
 
@@ -817,6 +820,31 @@ static void log_omission(const struct run *r)
                 hf_log_quote(r->job->directory).text, hf_log_quote(cause).text);
 }
 
+static enum hf_status run_begin(struct run *r, struct hf_error *err)
+{
+    struct hf_mirror *m = r->mirror;
+
+    hf_recheck_renew(&m->deleter.recheck);
+    if (name_series(r, err) != HF_OK)
+        return HF_INVALID;
+    m->teams.cluster = r->job->cluster;
+    m->teams.series = r->name;
+    m->teams.hidden = (struct hf_error){0};
+    return HF_OK;
+}
+
+static void run_end(struct run *r)
+{
+    struct hf_mirror *m = r->mirror;
+
+    log_hidden(r);
+    log_omission(r);
+    m->teams.cluster = m->teams.series = NULL;
+    hf_mirror_series_release(&r->series);
+    hf_files_by_uri_trim(&m->source, IDLE_STORAGES_MAX);
+    hf_files_by_uri_trim(&m->others, IDLE_STORAGES_MAX);
+}
+
 enum hf_status hf_mirror_run(struct hf_mirror *m, const struct hf_mirror_job *job,
                              struct hf_mirror_state *state, struct hf_error *err)
 {
@@ -835,12 +863,8 @@ enum hf_status hf_mirror_run(struct hf_mirror *m, const struct hf_mirror_job *jo
     size_t attempts = 0;
 
     state->work = (struct hf_mirror_work){0};
-    hf_recheck_renew(&m->deleter.recheck);
-    if (name_series(&r, err) != HF_OK)
+    if (run_begin(&r, err) != HF_OK)
         return HF_INVALID;
-    m->teams.cluster = job->cluster;
-    m->teams.series = r.name;
-    m->teams.hidden = (struct hf_error){0};
     while (attempts < HF_MIRROR_ATTEMPTS_MAX && step(&r, &p))
         attempts++;
     if (p.outcome.status == HF_OK && !p.is_settled)
@@ -870,11 +894,31 @@ enum hf_status hf_mirror_run(struct hf_mirror *m, const struct hf_mirror_job *jo
     /* The faults are forgotten now, so the next call must find those that it has not replaced. */
     if (r.needs_repair || (json_object_size(faults) > 0 && !state->work.has_published))
         state->verify_at_ms = 0;
-    log_hidden(&r);
-    log_omission(&r);
-    m->teams.cluster = m->teams.series = NULL;
-    hf_mirror_series_release(&r.series);
-    hf_files_by_uri_trim(&m->source, IDLE_STORAGES_MAX);
-    hf_files_by_uri_trim(&m->others, IDLE_STORAGES_MAX);
+    run_end(&r);
     return status == HF_OK ? HF_OK : hf_error_set(err, status, "%s", p.outcome.text);
+}
+
+void hf_mirror_reload_roots(struct hf_mirror *m)
+{
+    /* The load must begin in a later millisecond than the last cleanup. */
+    uv_sleep(2);
+    (void)hf_mirror_deleter_refresh(&m->deleter, hf_clock_now_ms(), true);
+}
+
+void hf_mirror_resume_cleanup(struct hf_mirror *m, const struct hf_mirror_job *job,
+                              struct hf_mirror_state *state)
+{
+    json_auto_t *faults = json_object();
+    struct run r = {.mirror = m, .job = job, .state = state, .faults = faults, .is_checked = true};
+
+    state->work.has_deferred = false;
+    if (run_begin(&r, &state->work.cleanup) != HF_OK)
+        return;
+    struct hf_error err = {0};
+    const enum hf_status status = open_series(&r, &err);
+    if (status == HF_OK)
+        clean(&r);
+    else
+        hf_error_set(&state->work.cleanup, status, "%s", err.text);
+    run_end(&r);
 }

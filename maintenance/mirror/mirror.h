@@ -112,6 +112,8 @@ struct hf_mirror_state {
         /* Checkpoints that the job deleted before they were copied. */
         uint64_t skipped;
         uint64_t points_deleted, files_deleted, bytes_deleted;
+        /* Deletions wait for newer roots; see hf_mirror_resume_cleanup. */
+        bool has_deferred;
         /* Why the cleanup failed, or kept files that may be unused. The call still succeeds. */
         struct hf_error cleanup;
         /* The first thing that the search for restored jobs could not read before it released
@@ -161,6 +163,14 @@ HF_MUST_USE enum hf_status hf_mirror_check(struct hf_mirror *mirror, const char 
  * another attempt, for HF_MIRROR_RECHECK_MS. */
 HF_MUST_USE enum hf_status hf_mirror_run(struct hf_mirror *mirror, const struct hf_mirror_job *job,
                                          struct hf_mirror_state *state, struct hf_error *err);
+
+/* For a process that does not run its jobs again. In each round, call hf_mirror_reload_roots, and then
+ * resume each job with `work.has_deferred`, so that all jobs share one load. The first round deletes the
+ * restore points, and the second their files. The results are added to `work`. */
+enum { HF_MIRROR_CLEANUP_ROUNDS = 2 };
+void hf_mirror_reload_roots(struct hf_mirror *mirror);
+void hf_mirror_resume_cleanup(struct hf_mirror *mirror, const struct hf_mirror_job *job,
+                              struct hf_mirror_state *state);
 
 /* The target as it is written into _metadata, and the access to the source. Both are borrowed.
  * hf_mirror_source and hf_mirror_run may close the source's storages, so no file may be open then. */

@@ -429,6 +429,27 @@ class JobsFromMirrors(MirrorScenario):
             self.daemon.run_timers(5)
         self.check(self.numbers() == [2, 3], f"the mirror has {self.numbers()}")
 
+    def test_one_call_cleans_up_all_jobs_with_few_loads_if_the_roots_load_slowly(self):
+        loads, server = [], self.kubernetes.api.server
+
+        def delay(request):
+            if request.path.endswith("/configmaps"):
+                loads.append(request)
+                self.clock.advance(monotonic=1)
+
+        self.addCleanup(setattr, server, "before_request", None)
+        server.before_request = delay
+        for number in 1, 2:
+            loads.clear()
+            expiring = [self.state_of(point)[0] for point in self.points()]
+            for job in range(30):
+                self.complete(number, job=f"{self.cp1}/{job + 1:032x}")
+            result = self.prepare(*self.line(), "--kubernetes", "-A")
+        self.assertEqual(self.numbers(), [2] * 30)
+        self.assertLess(len(loads), 30)
+        self.assert_deleted(*expiring)
+        self.assertEqual((result.output.count("Copied checkpoint 2"), result.output.count("Deleted 1 restore point(s) and 1 file(s)")), (30, 30))
+
     def slowly_mirrored_job(self, load_s):
         """Each load of the roots takes this simulated time."""
         self.sandbox.reset({"mirror.target": self.to, "mirror.clusters": "default/blue", "mirror.keep": "1", "orphans.interval": "1d", "orphans.watch": "false",
