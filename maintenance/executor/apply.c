@@ -8,6 +8,7 @@
  * object would cost more than its deletion. */
 #include "maintenance/executor/apply.h"
 
+#include "backends/common/json_buf.h"
 #include "base/mutant.h"
 #include "maintenance/executor/batch.h"
 #include "maintenance/executor/empty_directories.h"
@@ -30,6 +31,9 @@ struct applying {
     enum pass pass;
     struct timespec begin;
     uint64_t paced;
+    /* The `_metadata` files that the plan has seen, and that the run has not removed: their number
+     * by hf_gc_plan_job_key. */
+    json_t *metadata_left;
     struct hf_gc_batch *batch;
     struct hf_empty_directories directories;
     /* The directory of the last deleted file, to be removed when the next file is elsewhere.
@@ -42,6 +46,16 @@ static enum pass pass_of(const struct hf_gc_plan_entry *entry)
     if (!entry->is_file)
         return PASS_FOLDERS;
     return hf_gc_is_metadata(entry->path) ? PASS_METADATA : PASS_FILES;
+}
+
+static enum hf_status count_metadata(struct applying *a, const char *path, int change)
+{
+    char key[HF_GC_JOB_KEY_SIZE];
+    const json_int_t left = hf_json_int(a->metadata_left, hf_gc_plan_job_key(path, key)) + change;
+    const int failed = left == 0 ? json_object_del(a->metadata_left, key)
+                                 : json_object_set_new(a->metadata_left, key, json_integer(left));
+
+    return failed == 0 ? HF_OK : hf_error_set(a->err, HF_NO_MEMORY, "out of memory");
 }
 
 static void pace(struct applying *a)
@@ -108,6 +122,8 @@ static enum hf_status on_gone(void *arg, const struct hf_gc_batched *item, enum 
     }
     if (status != HF_OK)
         return status;
+    if (a->pass == PASS_METADATA && item->modified_ms != 0)
+        (void)count_metadata(a, item->from + item->tag, -1);
     a->done->files++;
     a->done->bytes += item->size;
     status = hf_gc_batched_audit(a->apply->store, a->apply->id, item, err);
@@ -209,8 +225,36 @@ static void remove_job(struct applying *a)
 /* A plan never has files of a complete checkpoint without that checkpoint's `_metadata`. */
 static enum hf_status find_metadata(void *arg, const struct hf_gc_plan_entry *entry)
 {
-    *(bool *)arg |= pass_of(entry) == PASS_METADATA;
-    return HF_OK;
+    struct applying *a = arg;
+
+    a->recheck.affects_pins |= pass_of(entry) == PASS_METADATA;
+    return pass_of(entry) == PASS_METADATA && entry->modified_ms != 0
+               ? count_metadata(a, entry->path, 1)
+               : HF_OK;
+}
+
+static enum hf_status set_mark(const struct applying *a, const char *mark, const char *content)
+{
+    const struct hf_gc_store *store = a->apply->store;
+    const struct hf_gc_plan_state copies = {
+        .is_local = true, .is_remote = a->head.trash && hf_gc_store_is_remote(store)};
+
+    return hf_gc_plan_set_mark(store, a->apply->id, &copies, mark, content, a->err);
+}
+
+/* Later runs must distinguish a removed checkpoint from a claimed one (maintenance/sweep/claims.h). */
+static enum hf_status record_metadata_pass(struct applying *a)
+{
+    if (json_object_size(a->metadata_left) > 0) {
+        /* The files of such a checkpoint may have been claimed, so they are checked again. */
+        a->done->has_skipped_checkpoint = true;
+        hf_recheck_release(&a->recheck);
+        hf_auto_buf struct hf_buf jobs = HF_BUF(SIZE_MAX / 2);
+        const bool has_jobs =
+            hf_json_append(&jobs, a->metadata_left, JSON_COMPACT) && hf_buf_append_u8(&jobs, 0);
+        return set_mark(a, "metadata-skipped", has_jobs ? (const char *)jobs.data : "");
+    }
+    return a->head.is_tree && a->recheck.affects_pins ? set_mark(a, "metadata-done", "") : HF_OK;
 }
 
 static enum hf_status run_passes(struct applying *a)
@@ -231,6 +275,8 @@ static enum hf_status run_passes(struct applying *a)
         status = hf_gc_plan_read(apply->store, apply->id, &a->head, on_entry, a, a->err);
         if (status == HF_OK)
             status = hf_gc_batch_flush(a->batch, a->err);
+        if (status == HF_OK && a->pass == PASS_METADATA)
+            status = record_metadata_pass(a);
         remove_last_parent(a);
         enum hf_status removed =
             hf_empty_directories_flush(&a->directories, status == HF_OK ? a->err : NULL);
@@ -246,7 +292,9 @@ enum hf_status hf_gc_apply(const struct hf_gc_apply *apply, struct hf_gc_done *d
 {
     struct hf_gc_store *store = apply->store;
     const char *directories[HF_GC_ROOTS_MAX];
+    json_auto_t *metadata_left = json_object();
     struct applying a = {
+        .metadata_left = metadata_left,
         .apply = apply,
         .files = store->files,
         .directories = {.files = store->files},
@@ -261,8 +309,7 @@ enum hf_status hf_gc_apply(const struct hf_gc_apply *apply, struct hf_gc_done *d
     char count[48];
 
     memset(done, 0, sizeof *done);
-    enum hf_status status =
-        hf_gc_plan_read(store, apply->id, &a.head, find_metadata, &a.recheck.affects_pins, err);
+    enum hf_status status = hf_gc_plan_read(store, apply->id, &a.head, find_metadata, &a, err);
     if (status == HF_OK && a.head.trash)
         status = hf_gc_plan_publish(store, apply->id, err);
     if (status == HF_OK)
@@ -278,10 +325,8 @@ enum hf_status hf_gc_apply(const struct hf_gc_apply *apply, struct hf_gc_done *d
         return status;
     if (a.head.job_has_ended)
         remove_job(&a);
-    const struct hf_gc_plan_state copies = {
-        .is_local = true, .is_remote = a.head.trash && hf_gc_store_is_remote(store)};
     snprintf(count, sizeof count, "{\"files\":%" PRIu64 "}\n", done->files);
-    return hf_gc_plan_set_mark(store, apply->id, &copies, "done", count, err);
+    return set_mark(&a, "done", count);
 }
 
 enum hf_status hf_gc_remove_empty_directory(struct hf_gc_files *files, const char *path,

@@ -16,7 +16,9 @@ struct hf_gc_done {
     uint64_t large;
     /* Kept because a root or a pin needs them, or may need them. */
     uint64_t needed;
-    /* The reason for the first of those (hf_need_text). */
+    /* A planned `_metadata` was kept, or was already gone. */
+    bool has_skipped_checkpoint;
+    /* The reason for the first needed file (hf_need_text). */
     char needed_why[HF_ERROR_TEXT_MAX];
 };
 

@@ -375,6 +375,16 @@ static bool has_directory(const struct hf_gc_store *store)
            store->files->ops->stat(store->files, store->folder, &entry, NULL) != HF_NOT_FOUND;
 }
 
+static bool has_skipped_metadata(const struct trashing *t)
+{
+    for (size_t k = 0; k < t->group->count; k++) {
+        const struct hf_executor_file *file = &t->files[t->group->members[k]];
+        if (file->outcome != HF_EXECUTOR_DONE && hf_gc_is_metadata(file->uri))
+            return true;
+    }
+    return false;
+}
+
 static enum hf_status trash_group(void *arg, struct group *group)
 {
     struct trashing *t = arg;
@@ -397,7 +407,12 @@ static enum hf_status trash_group(void *arg, struct group *group)
     if (status != HF_OK || !has_plan)
         return status;
     const struct hf_gc_plan_state copies = {.is_local = !is_remote, .is_remote = is_remote};
-    return hf_gc_plan_set_mark(&group->store, t->run->id, &copies, "done", "", t->err);
+    if (has_skipped_metadata(t))
+        status =
+            hf_gc_plan_set_mark(&group->store, t->run->id, &copies, "metadata-skipped", "", t->err);
+    return status == HF_OK
+               ? hf_gc_plan_set_mark(&group->store, t->run->id, &copies, "done", "", t->err)
+               : status;
 }
 
 enum hf_status hf_executor_trash(const struct hf_executor_run *run, struct hf_executor_file *files,

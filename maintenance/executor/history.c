@@ -139,6 +139,7 @@ struct walk {
     bool is_purge;
     /* An undo restores `_metadata` files in a second pass, so that no incomplete checkpoint appears. */
     bool is_second_pass;
+    bool has_marked_restoring;
     struct hf_gc_batch *batch;
     /* Files whose place is yet to be looked up. */
     struct hf_gc_batched *unlocated;
@@ -281,6 +282,10 @@ static enum hf_status on_entry(void *arg, const struct hf_gc_plan_entry *entry)
     if (entry->root > 0 && root[0] == '\0') {
         w->unreachable++;
         return HF_OK;
+    }
+    if (w->is_second_pass && w->mode == HF_GC_PERFORM && !w->has_marked_restoring) {
+        w->has_marked_restoring = true;
+        hf_gc_plan_mark_restoring(w->store, w->run.id);
     }
     enum hf_status status =
         hf_gc_store_trash(root, w->run.head.inside, w->run.id, entry->path, from, w->err);

@@ -10,6 +10,7 @@
 #include "base/mutant.h"
 #include "base/text.h"
 #include "maintenance/storage/destructive.h"
+#include "maintenance/storage/files_by_uri.h"
 #include "maintenance/storage/files_folder.h"
 #include "maintenance/storage/files_object.h"
 
@@ -392,10 +393,13 @@ static enum hf_status on_mark(void *arg, const struct hf_gc_entry *entry)
 
     *marks->has_plan |= strcmp(entry->path, "plan") == 0;
     state->done |= strcmp(entry->path, "done") == 0;
+    state->metadata_done |= strcmp(entry->path, "metadata-done") == 0;
+    state->metadata_skipped |= strcmp(entry->path, "metadata-skipped") == 0;
+    state->restoring |= strcmp(entry->path, "restoring") == 0;
     state->undone |= strcmp(entry->path, "undone") == 0;
     state->purging |= strcmp(entry->path, "purging") == 0;
     state->purged |= strcmp(entry->path, "purged") == 0;
-    if (entry->modified_ms > state->changed_ms)
+    if (entry->modified_ms > state->changed_ms && strcmp(entry->path, "restoring") != 0)
         state->changed_ms = entry->modified_ms;
     return HF_OK;
 }
@@ -423,7 +427,7 @@ enum hf_status hf_gc_plan_state(const struct hf_gc_store *store, const char *id,
             list_marks(storage_copy(store), id, (struct marks){out, &out->is_remote}, path, err);
     if (status == HF_OK && store->folder[0] != '\0')
         status = list_marks(local_copy(store), id, (struct marks){out, &out->is_local}, path, err);
-    if (status != HF_OK || !out->is_local)
+    if (status != HF_OK || !out->is_local || (out->restoring && !out->undone))
         return status;
     status = hf_files_folder()->ops->stat(hf_files_folder(), path, &directory, err);
     if (status == HF_OK)
@@ -452,6 +456,27 @@ enum hf_status hf_gc_plan_set_mark(const struct hf_gc_store *store, const char *
     return status == HF_OK && state->is_local
                ? create_mark(local_copy(store), id, mark, content, err)
                : status;
+}
+
+void hf_gc_plan_mark_restoring(const struct hf_gc_store *store, const char *id)
+{
+    struct hf_gc_plan_state state;
+    struct hf_error ignored;
+
+    if (hf_gc_plan_state(store, id, false, &state, &ignored) == HF_OK && !state.undone)
+        (void)!hf_gc_plan_set_mark(store, id, &state, "restoring", "", &ignored);
+}
+
+const char *hf_gc_plan_job_key(const char *metadata, char out[HF_GC_JOB_KEY_SIZE])
+{
+    char digest[HF_DIGEST_SIZE];
+    size_t size = strlen(metadata);
+
+    for (int slashes = 0; size > 0 && slashes < 2;)
+        slashes += metadata[--size] == '/';
+    hf_digest_of((struct hf_bytes){(const uint8_t *)metadata, size}, digest);
+    snprintf(out, HF_GC_JOB_KEY_SIZE, "%.*s", HF_GC_JOB_KEY_SIZE - 1, digest);
+    return out;
 }
 
 json_t *hf_gc_plan_get_mark(const struct hf_gc_store *store, const char *id, const char *mark)

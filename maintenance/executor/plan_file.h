@@ -37,6 +37,10 @@ struct hf_gc_plan_entry {
 };
 
 bool hf_gc_is_metadata(const char *path);
+/* Identifies the job directory of a planned `_metadata` in the mark `metadata-skipped`, without
+ * revealing its name. Returns `out`. */
+enum { HF_GC_JOB_KEY_SIZE = 9 };
+const char *hf_gc_plan_job_key(const char *metadata, char out[HF_GC_JOB_KEY_SIZE]);
 
 /* Creates the local copy of a plan, which must not exist, and writes its path. Write the head and
  * the lines, and call hf_gc_store_sync before closing the file. */
@@ -82,10 +86,16 @@ struct hf_gc_plan_state {
     bool is_local;
     bool is_remote;
     bool done;
+    /* A run that removes `_metadata` files first has finished that pass. */
+    bool metadata_done;
+    /* The run has kept a `_metadata` of its plan, or has not found it. */
+    bool metadata_skipped;
+    /* An undo or a recovery has begun to move `_metadata` files back. */
+    bool restoring;
     bool undone;
     bool purging;
     bool purged;
-    /* When the plan or a mark was last written. */
+    /* When the plan or a mark other than `restoring` was last written. */
     uint64_t changed_ms;
 };
 /* HF_OK also if there is no such plan. local_only: makes no request to remote storage. */
@@ -97,6 +107,8 @@ HF_MUST_USE enum hf_status hf_gc_plan_set_mark(const struct hf_gc_store *store, 
                                                const struct hf_gc_plan_state *state,
                                                const char *mark, const char *content,
                                                struct hf_error *err);
+/* Sets the mark `restoring`. A failure is ignored, because files must be restorable on a full storage. */
+void hf_gc_plan_mark_restoring(const struct hf_gc_store *store, const char *id);
 /* The JSON content of a mark. NULL: it is missing, empty or unreadable. */
 json_t *hf_gc_plan_get_mark(const struct hf_gc_store *store, const char *id, const char *mark);
 /* Appends the JSON content of each mark whose name begins with `prefix`, from both copies. */

@@ -2,6 +2,7 @@
 
 #include "backends/common/json_buf.h"
 #include "maintenance/executor/batch.h"
+#include "maintenance/executor/plan_file.h"
 
 #include <string.h>
 
@@ -82,8 +83,12 @@ static enum hf_status move_next(struct hf_files_by_uri *places, const json_t *en
         status = hf_error_set(err, HF_NO_MEMORY, "out of memory");
     for (; status == HF_OK &&
            strcmp(hf_json_text(json_array_get(entries, *at), "directory"), directory) == 0;
-         ++*at)
-        status = add(places, batch, json_array_get(entries, *at), *at, err);
+         ++*at) {
+        const json_t *entry = json_array_get(entries, *at);
+        if (hf_gc_is_metadata(hf_json_text(entry, "path")))
+            hf_gc_plan_mark_restoring(&m.store, hf_json_text(entry, "run"));
+        status = add(places, batch, entry, *at, err);
+    }
     if (status == HF_OK)
         status = hf_gc_batch_flush(batch, err);
     hf_gc_batch_free(batch);

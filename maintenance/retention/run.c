@@ -309,7 +309,10 @@ struct applying {
     /* The paths below the URI that the last survey found reclaimable. */
     struct hf_gc_refs reclaimable;
     const struct hf_survey_directory *directory;
+    const struct hf_gc_done *done;
     bool has_surveyed;
+    /* The last survey was made after the run had skipped a checkpoint. */
+    bool knows_of_skip;
     uint64_t next_survey_ms;
 };
 
@@ -344,7 +347,8 @@ static enum hf_status survey_again(struct applying *a, struct hf_error *err)
     const struct hf_survey_options options = {.expire = expire_planned,
                                               .expire_arg = a->run,
                                               .is_for_deletion = true,
-                                              .store = a->apply->store};
+                                              .store = a->apply->store,
+                                              .run_id = a->apply->id};
     const uint64_t begin_ms = hf_clock_now_ms();
     struct hf_survey *survey = NULL;
 
@@ -365,6 +369,7 @@ static enum hf_status survey_again(struct applying *a, struct hf_error *err)
     }
     hf_survey_free(survey);
     a->has_surveyed = true;
+    a->knows_of_skip = a->done->has_skipped_checkpoint;
     a->next_survey_ms = begin_ms + SURVEY_SHARE * (hf_clock_now_ms() - begin_ms);
     return status == HF_OK
                ? HF_OK
@@ -382,7 +387,8 @@ static enum hf_status load_roots(void *arg, struct hf_roots *out, struct hf_erro
 
     enum hf_status status = hf_nested_directories_announce(&a->nested, &has_lapsed, err);
     if (status == HF_OK &&
-        (!a->has_surveyed || has_lapsed || hf_clock_now_ms() >= a->next_survey_ms))
+        (!a->has_surveyed || has_lapsed || a->knows_of_skip != a->done->has_skipped_checkpoint ||
+         hf_clock_now_ms() >= a->next_survey_ms))
         status = survey_again(a, err);
     if (status == HF_OK && loader != NULL)
         status = loader->load(loader->arg, &all, err);
@@ -416,7 +422,7 @@ static const char *objection_to(void *arg, const char *path)
 enum hf_status hf_retention_apply(struct hf_retention_run *run, const struct hf_gc_apply *apply,
                                   struct hf_gc_done *done, struct hf_error *err)
 {
-    struct applying a = {.run = run, .apply = apply};
+    struct applying a = {.run = run, .apply = apply, .done = done};
     const struct hf_roots_loader loader = {load_roots, &a};
     struct hf_gc_apply checked = *apply;
 

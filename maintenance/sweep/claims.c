@@ -1,5 +1,7 @@
 #include "maintenance/sweep/claims.h"
 
+#include "backends/common/json_buf.h"
+#include "base/mutant.h"
 #include "maintenance/executor/history.h"
 #include "maintenance/roots/locations.h"
 #include "maintenance/storage/restored_times.h"
@@ -35,6 +37,8 @@ struct reading {
     struct hf_removals *removals;
     struct hf_gc_store *store;
     const struct hf_gc_history *run;
+    /* The jobs in its mark `metadata-skipped`. NULL: any. */
+    const json_t *skipped;
 };
 
 static uint64_t time_of(const json_t *times, const char *job_path)
@@ -48,26 +52,101 @@ static void raise_time(json_t *times, const char *job_path, uint64_t time_ms)
         json_object_set_new_nocheck(times, job_path, json_integer((json_int_t)time_ms));
 }
 
+/* Creates the member if necessary. */
+static json_t *member_of(json_t *object, const char *key)
+{
+    if (json_object_get(object, key) == NULL)
+        json_object_set_new_nocheck(object, key, json_object());
+    return json_object_get(object, key);
+}
+
+static void add_removed(struct hf_removals *removals, const char *metadata, uint64_t written_ms,
+                        uint64_t last_run_ms)
+{
+    char checkpoint[HF_GC_FILES_PATH_MAX];
+    char job_path[HF_GC_FILES_PATH_MAX];
+
+    hf_location_parent(metadata, checkpoint);
+    hf_location_parent(checkpoint, job_path);
+    raise_time(member_of(removals->checkpoint_times, job_path), checkpoint, written_ms);
+    raise_time(removals->run_times, job_path, last_run_ms);
+}
+
+static bool is_own(const struct hf_removals *removals, const char *run)
+{
+    return removals->own_run != NULL && strcmp(removals->own_run, run) == 0;
+}
+
+/* Whether the marks of the run show that it has removed the planned checkpoints of this job. */
+static bool is_marked_removed(const struct reading *r, const char *metadata)
+{
+    const struct hf_gc_plan_state *marks = &r->run->marks;
+    char key[HF_GC_JOB_KEY_SIZE];
+
+    if (marks->restoring)
+        return false;
+    if (marks->metadata_skipped)
+        return json_is_object(r->skipped) &&
+               json_object_get(r->skipped, hf_gc_plan_job_key(metadata, key)) == NULL;
+    return marks->done || marks->metadata_done || is_own(r->removals, r->run->id);
+}
+
+static enum hf_status add_planned_checkpoint(const struct reading *r,
+                                             const struct hf_gc_plan_entry *entry)
+{
+    const struct hf_gc_history *run = r->run;
+    const uint64_t last_run_ms =
+        run->head.is_tree || run->head.removes_last ? run->marks.changed_ms : 0;
+    char path[HF_GC_FILES_PATH_MAX];
+    char trash[HF_GC_FILES_PATH_MAX];
+    char job_path[HF_GC_FILES_PATH_MAX];
+
+    if (hf_gc_path_in(path, NULL, run->head.roots[0], entry->path) != HF_OK)
+        return HF_OK;
+    if (is_marked_removed(r, entry->path) || HF_MUTANT(gc_plan_counts_as_done)) {
+        add_removed(r->removals, path, entry->modified_ms, last_run_ms);
+        return HF_OK;
+    }
+    const enum hf_status status =
+        hf_gc_store_trash(run->head.roots[0], run->head.inside, run->id, entry->path, trash, NULL);
+    if (status != HF_OK)
+        return status;
+    hf_location_parent(path, job_path);
+    hf_location_parent(job_path, job_path);
+    json_t *planned =
+        json_pack("{s:o, s:I, s:I}", "trash", json_string_nocheck(trash), "written_ms",
+                  (json_int_t)entry->modified_ms, "last_run_ms", (json_int_t)last_run_ms);
+    return json_object_set_new_nocheck(
+               member_of(member_of(r->removals->unconfirmed, job_path), run->id), path, planned) ==
+                   0
+               ? HF_OK
+               : HF_NO_MEMORY;
+}
+
+enum { PLANNED_KEY_SIZE = HF_GC_ID_SIZE + 64 };
+
+static struct hf_bytes planned_key(const char *run, const char *path, char out[PLANNED_KEY_SIZE])
+{
+    snprintf(out, PLANNED_KEY_SIZE, "%.31s/%.63s", run, hf_location_name(path));
+    return HF_BYTES_OF_STRING(out);
+}
+
+static bool is_unfinished(const struct hf_gc_history *run)
+{
+    return run->head.is_tree && !run->marks.done;
+}
+
 static enum hf_status on_entry(void *arg, const struct hf_gc_plan_entry *entry)
 {
     const struct reading *r = arg;
-    const struct hf_bytes name = HF_BYTES_OF_STRING(hf_location_name(entry->path));
-    char path[HF_GC_FILES_PATH_MAX];
-    char job_path[HF_GC_FILES_PATH_MAX];
+    char key[PLANNED_KEY_SIZE];
 
-    if (entry->is_file && r->run->head.is_tree && !r->run->marks.done && hf_gc_is_uuid(name))
-        return hf_gc_refs_add(&r->removals->planned, name);
-    if (!entry->is_file || entry->root > 0 || !hf_gc_is_metadata(entry->path) ||
-        hf_gc_path_in(path, NULL, r->run->head.roots[0], entry->path) != HF_OK)
+    if (!entry->is_file)
         return HF_OK;
-    hf_location_parent(path, path);
-    hf_location_parent(path, job_path);
-    if (json_object_get(r->removals->checkpoint_times, job_path) == NULL)
-        json_object_set_new_nocheck(r->removals->checkpoint_times, job_path, json_object());
-    raise_time(json_object_get(r->removals->checkpoint_times, job_path), path, entry->modified_ms);
-    if (r->run->head.is_tree || r->run->head.removes_last)
-        raise_time(r->removals->run_times, job_path, r->run->marks.changed_ms);
-    return HF_OK;
+    if (is_unfinished(r->run) && hf_gc_is_uuid(HF_BYTES_OF_STRING(hf_location_name(entry->path))))
+        return hf_gc_refs_add(&r->removals->planned, planned_key(r->run->id, entry->path, key));
+    return entry->root == 0 && hf_gc_is_metadata(entry->path) ? add_planned_checkpoint(r, entry)
+                                                              : HF_OK;
 }
 
 /* Flink never uses the name of a shared file twice. */
@@ -77,8 +156,15 @@ static enum hf_status on_restored_entry(void *arg, const struct hf_gc_plan_entry
     char path[HF_GC_FILES_PATH_MAX];
 
     if (!entry->is_file || entry->root > 0 ||
-        !hf_gc_is_uuid(HF_BYTES_OF_STRING(hf_location_name(entry->path))) ||
         hf_gc_path_in(path, NULL, r->run->head.roots[0], entry->path) != HF_OK)
+        return HF_OK;
+    if (hf_gc_is_metadata(entry->path)) {
+        hf_location_parent(path, path);
+        hf_location_parent(path, path);
+        json_object_set_new_nocheck(r->removals->restored_jobs, path, json_true());
+        return HF_OK;
+    }
+    if (!r->store->files->ops->flat || !hf_gc_is_uuid(HF_BYTES_OF_STRING(hf_location_name(path))))
         return HF_OK;
     const uint64_t known_ms = time_of(r->removals->original_times, path);
     if (known_ms == 0 || entry->modified_ms < known_ms)
@@ -93,11 +179,17 @@ static enum hf_status on_run(void *arg, const struct hf_gc_history *run)
     struct hf_gc_plan_head head;
     struct hf_error ignored;
 
+    json_auto_t *skipped = run->marks.metadata_skipped
+                               ? hf_gc_plan_get_mark(r->store, run->id, "metadata-skipped")
+                               : NULL;
     r->run = run;
-    if (!run->marks.undone)
-        (void)!hf_gc_plan_read(r->store, run->id, &head, on_entry, r, &ignored);
-    else if (r->store->files->ops->flat)
+    r->skipped = skipped;
+    if (run->marks.undone) {
         (void)!hf_gc_plan_read(r->store, run->id, &head, on_restored_entry, r, &ignored);
+    } else if (hf_gc_plan_read(r->store, run->id, &head, on_entry, r, &ignored) == HF_OK &&
+               is_unfinished(run)) {
+        json_object_set_new(r->removals->unfinished, run->id, json_true());
+    }
     return HF_OK;
 }
 
@@ -121,6 +213,61 @@ static void on_store(void *arg, const char *directory, struct hf_gc_store *store
         read_plans(removals, store);
 }
 
+static bool is_known_removed(const struct hf_removals *removals, const char *metadata,
+                             uint64_t written_ms)
+{
+    char checkpoint[HF_GC_FILES_PATH_MAX];
+    char job_path[HF_GC_FILES_PATH_MAX];
+
+    hf_location_parent(metadata, checkpoint);
+    hf_location_parent(checkpoint, job_path);
+    return written_ms != 0 &&
+           time_of(json_object_get(removals->checkpoint_times, job_path), checkpoint) == written_ms;
+}
+
+/* `checkpoints` are those that one run has planned to remove from one job. Each must be unchanged, removed by
+ * another run, or in the run's trash. Otherwise a job may have claimed it since, and the run explains nothing. */
+static bool confirm(struct hf_removals *removals, struct hf_gc_files *files, json_t *checkpoints)
+{
+    struct hf_error ignored;
+    struct hf_gc_entry found;
+    const char *path;
+    json_t *planned;
+    void *next;
+
+    json_object_foreach_safe(checkpoints, next, path, planned)
+    {
+        const uint64_t written_ms = time_of(planned, "written_ms");
+        if (is_known_removed(removals, path, written_ms) ||
+            (files->ops->stat(files, path, &found, &ignored) == HF_OK &&
+             found.modified_ms == written_ms))
+            json_object_del(checkpoints, path);
+        else if (files->ops->stat(files, hf_json_text(planned, "trash"), &found, &ignored) != HF_OK)
+            return false;
+    }
+    json_object_foreach(checkpoints, path, planned)
+    {
+        add_removed(removals, path, time_of(planned, "written_ms"),
+                    time_of(planned, "last_run_ms"));
+    }
+    return true;
+}
+
+static void confirm_runs(struct hf_removals *removals, struct hf_gc_files *files,
+                         const char *job_path)
+{
+    json_t *runs = json_object_get(removals->unconfirmed, job_path);
+    const char *run;
+    json_t *checkpoints;
+    void *next;
+
+    json_object_foreach_safe(runs, next, run, checkpoints)
+    {
+        if (confirm(removals, files, checkpoints))
+            json_object_del(runs, run);
+    }
+}
+
 uint64_t hf_removals_find(struct hf_removals *removals, struct hf_gc_files *files,
                           struct hf_gc_store *store, const char *job_path)
 {
@@ -129,11 +276,15 @@ uint64_t hf_removals_find(struct hf_removals *removals, struct hf_gc_files *file
         removals->run_times = json_object();
         removals->checkpoint_times = json_object();
         removals->original_times = json_object();
+        removals->unconfirmed = json_object();
+        removals->unfinished = json_object();
+        removals->restored_jobs = json_object();
         hf_gc_refs_init(&removals->planned, HF_GC_REFS_MAX);
     }
     if (store != NULL)
         read_plans(removals, store);
     hf_gc_history_each_store(files, job_path, on_store, removals);
+    confirm_runs(removals, files, job_path);
     return time_of(removals->run_times, job_path);
 }
 
@@ -172,10 +323,23 @@ uint64_t hf_removals_original_ms(const struct hf_removals *removals, const char 
     return ms != 0 ? ms : entry->modified_ms;
 }
 
-bool hf_removals_is_planned(const struct hf_removals *removals, const struct hf_gc_entry *entry)
+bool hf_removals_is_planned(const struct hf_removals *removals, const char *job_path,
+                            const struct hf_gc_entry *entry)
 {
-    return removals->planned.count > 0 &&
-           hf_gc_refs_has(&removals->planned, HF_BYTES_OF_STRING(hf_location_name(entry->path)));
+    const json_t *unconfirmed = json_object_get(removals->unconfirmed, job_path);
+    /* An earlier plan may rely on the removal of a checkpoint that has been restored since. */
+    const bool is_outdated = json_object_size(unconfirmed) > 0 ||
+                             json_object_get(removals->restored_jobs, job_path) != NULL;
+    char key[PLANNED_KEY_SIZE];
+
+    for (void *at = json_object_iter(removals->unfinished); at != NULL;
+         at = json_object_iter_next(removals->unfinished, at)) {
+        const char *run = json_object_iter_key(at);
+        if ((is_own(removals, run) ? json_object_get(unconfirmed, run) == NULL : !is_outdated) &&
+            hf_gc_refs_has(&removals->planned, planned_key(run, entry->path, key)))
+            return true;
+    }
+    return false;
 }
 
 void hf_removals_release(struct hf_removals *removals)
@@ -185,6 +349,10 @@ void hf_removals_release(struct hf_removals *removals)
     json_decref(removals->run_times);
     json_decref(removals->checkpoint_times);
     json_decref(removals->original_times);
-    removals->read = removals->run_times = removals->checkpoint_times = removals->original_times =
-        NULL;
+    json_decref(removals->unconfirmed);
+    json_decref(removals->unfinished);
+    json_decref(removals->restored_jobs);
+    *removals = (struct hf_removals){.may_have_plans = removals->may_have_plans,
+                                     .arg = removals->arg,
+                                     .own_run = removals->own_run};
 }

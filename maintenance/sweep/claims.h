@@ -1,7 +1,7 @@
 /* maintenance/sweep/claims.h: Flink deletes a claimed checkpoint when it is subsumed, and leaves the
  * shared files that the claiming job still uses. Shared files of a checkpoint that is missing from its
  * job's directory are therefore evidence of a claim, unless its claimant is known or Holdfast has removed that
- * checkpoint itself. The GC plans show the latter. storage_review.c applies this rule. */
+ * checkpoint itself. The GC plans show the latter, with their marks or their trash. storage_review.c applies this rule. */
 #ifndef HF_MAINTENANCE_SWEEP_CLAIMS_H
 #define HF_MAINTENANCE_SWEEP_CLAIMS_H
 
@@ -35,11 +35,18 @@ struct hf_removals {
     /* Whether the directory with this path may have a `.holdfast`. NULL: any may. */
     bool (*may_have_plans)(const void *arg, const char *directory);
     const void *arg;
+    /* The ID of the run that this process is applying, or NULL. */
+    const char *own_run;
     /* Private: the directories whose plans were read, and the times by the path of the job. */
     json_t *read;
     json_t *run_times;
     json_t *checkpoint_times; /* and then by the path of the checkpoint */
-    /* Read-only: the names of the files that an unfinished run is to remove with their checkpoints. */
+    /* Private: planned removals that may not have happened, by job, run ID and path of the `_metadata`. */
+    json_t *unconfirmed;
+    /* Private: the jobs of which an undo has restored a checkpoint. */
+    json_t *restored_jobs;
+    /* Read-only: the IDs of unfinished runs, and the files that each is to remove with their checkpoints. */
+    json_t *unfinished;
     struct hf_gc_refs planned;
     /* Read-only: the earlier time of each file that an undo has restored in a bucket, by its path. */
     json_t *original_times;
@@ -55,8 +62,10 @@ uint64_t hf_removals_checkpoint_ms(const struct hf_removals *removals, struct hf
  * else its own. Only the plans that hf_removals_find has read count. */
 uint64_t hf_removals_original_ms(const struct hf_removals *removals, const char *job_path,
                                  const struct hf_gc_entry *entry);
-/* Such a run removes the checkpoints first, which have explained its other files. */
-bool hf_removals_is_planned(const struct hf_removals *removals, const struct hf_gc_entry *entry);
+/* An unfinished run has removed the checkpoints first, which explained its other files. May be false
+ * until hf_removals_find has been called for the job. */
+bool hf_removals_is_planned(const struct hf_removals *removals, const char *job_path,
+                            const struct hf_gc_entry *entry);
 void hf_removals_release(struct hf_removals *removals);
 
 #endif

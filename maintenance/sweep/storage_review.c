@@ -159,7 +159,7 @@ static enum hf_status take_evidence(void *arg, size_t root, const struct hf_gc_e
     } else if (reason != HF_GC_NAMED &&
                hf_gc_is_uuid(HF_BYTES_OF_STRING(hf_location_name(entry->path))) &&
                is_of_missing_checkpoint(review, written_ms) && !is_explained(review, written_ms) &&
-               !hf_removals_is_planned(review->removals, entry)) {
+               !hf_removals_is_planned(review->removals, review->directories[0], entry)) {
         raise_to(&claims->unreferenced_ms, written_ms);
         claims->has_restored_trace |= written_ms != entry->modified_ms;
     }
@@ -224,7 +224,7 @@ static bool may_be_claimed(struct hf_storage_review *review, size_t root,
     /* A checkpoint that Holdfast has removed does not explain the files of a later one. */
     if (claims->unreferenced_ms > claims->removed.checkpoint_ms)
         return true;
-    if (has_checkpoint || hf_removals_is_planned(review->removals, entry))
+    if (has_checkpoint || hf_removals_is_planned(review->removals, review->directories[0], entry))
         return false;
     return (claims->claimed_ms > 0 ? claims->unreferenced_ms : entry->modified_ms) >
            claims->removed.last_run_ms;

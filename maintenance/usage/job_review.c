@@ -157,7 +157,8 @@ static bool may_have_plans(const void *arg, const char *directory)
 
 void hf_survey_review_jobs(struct hf_surveying *s)
 {
-    struct hf_removals removals = {.may_have_plans = may_have_plans, .arg = s};
+    struct hf_removals removals = {
+        .may_have_plans = may_have_plans, .arg = s, .own_run = s->options->run_id};
 
     for (size_t i = 0; i < s->job_count; i++) {
         struct hf_surveyed *d = s->jobs[i];
@@ -199,7 +200,8 @@ static enum hf_status keep_file(void *arg, const struct hf_gc_entry *entry,
  * to the next run. The whole job is therefore kept. Without checkpoints, the review decides for each file. */
 enum hf_status hf_survey_keep_claimed(struct hf_surveying *s, struct hf_error *err)
 {
-    struct hf_removals removals = {.may_have_plans = may_have_plans, .arg = s};
+    struct hf_removals removals = {
+        .may_have_plans = may_have_plans, .arg = s, .own_run = s->options->run_id};
     bool has_candidate = false;
 
     for (size_t i = 0; i < s->job_count && !s->options->is_unclaimed && s->blocked == NULL; i++) {

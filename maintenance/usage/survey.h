@@ -245,8 +245,9 @@ struct hf_survey_options {
     bool is_without_ha;
     /* The user states that no job has claimed a checkpoint that is gone (maintenance/sweep/claims.h). */
     bool is_unclaimed;
-    /* The store of the run that is deleting, or NULL. Its plan may be only in the state directory. */
+    /* The store and ID of the run that is deleting, or NULL. Its plan may be only in the state directory. */
     struct hf_gc_store *store;
+    const char *run_id;
     const struct hf_survey_known_job *known;
     size_t known_count;
     /* Flink configurations that locate result stores, as in hf_result_stores_complete. May be NULL. */

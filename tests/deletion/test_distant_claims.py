@@ -287,6 +287,15 @@ class ClaimsAfterAnUndo(DistantClaims):
             self.check(result.code == UNAVAILABLE and "Permit listing" in result.output, "the missing permission is not reported")
             self.assert_exist(self.lent)
 
+    def test_an_active_job_with_the_same_id_needs_the_original_times_too(self):
+        self.claim((3, 4))
+        PluginJob(self, "blue", JOB_A, self.cp1).complete(1)
+        self.clock.advance(wall=2 * DAY)
+        self.sandbox.bucket.server.before_request = lambda request: ACCESS_DENIED if "/restored" in request.query.get("prefix", "") else None
+        result = self.holdfast("gc", "run", "blue", JOB_A)
+        self.assert_exist(self.lent)
+        self.check(result.code == UNAVAILABLE and "Permit listing" in result.output, "the missing permission is not reported")
+
 
 class SecondClaimants(DistantClaims):
     """One claimant is beside the lender, and the other is outside the search."""

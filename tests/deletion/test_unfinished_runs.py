@@ -1,0 +1,148 @@
+"""A plan explains a missing checkpoint only if its run has removed that checkpoint."""
+import os
+import shutil
+
+from tests.deletion.clock import DAY, HOUR
+from tests.deletion.programs import Fault
+from tests.deletion.scenario import JOB_A, JOB_B
+from tests.deletion.test_evidence import JOB_C, MONTH, Evidence
+from tests.lib.failure import require
+
+
+class UnfinishedRuns(Evidence):
+    def ended(self, job=JOB_A, number=1):
+        """Returns an expired checkpoint and its own shared file."""
+        shared = self.state_file(f"{self.deep}/{job}/shared")
+        self.clock.advance(wall=HOUR)
+        checkpoint = self.checkpoint(f"{self.deep}/{job}", number, [shared])
+        self.clock.advance(wall=40 * DAY)
+        return checkpoint, shared
+
+    def retention(self, *options):
+        return "gc", "run", "--folder", self.deep, *MONTH, "--no-ha", *options
+
+    def kill(self, command, at=1, on="rename"):
+        require(self.holdfast(*command, fault=Fault("kill", at, on)).fault_hit, self.explain("the command was not killed"))
+
+    def claim(self, checkpoint, shared):
+        """Returns the checkpoint of a job that no search finds."""
+        self.assert_intact(checkpoint)
+        shutil.rmtree(checkpoint)
+        return self.checkpoint(f"{self.cp2}/{JOB_B}", 9, [shared])
+
+    def assert_survives_cleanups(self, checkpoint):
+        self.clock.advance(wall=40 * DAY)
+        self.prepare("gc", "run", f"{self.deep}/{JOB_A}", "--ended")
+        self.prepare(*self.retention())
+        self.assert_intact(checkpoint)
+
+    def test_a_claim_after_a_killed_run_keeps_its_files(self):
+        for command in (self.retention(), ("checkpoints", "delete", f"{self.deep}/{JOB_A}/chk-1", "--ended")):
+            self.reset()
+            lender = self.ended()
+            self.kill(command)
+            self.assert_survives_cleanups(self.claim(*lender))
+
+    def test_a_claim_after_the_purge_of_a_killed_run_keeps_its_files(self):
+        lender = self.ended()
+        self.kill(self.retention())
+        self.clock.advance(wall=30 * DAY)
+        self.prepare("gc", "purge", "--folder", self.deep, "--older-than", "1d")
+        self.assert_survives_cleanups(self.claim(*lender))
+
+    def test_a_claim_of_the_checkpoint_that_a_killed_run_did_not_reach_keeps_its_files(self):
+        both = [self.ended(number=number) for number in (1, 2)]
+        self.kill(self.retention(), 2)
+        (left,) = (each for each in both if os.path.exists(f"{each[0]}/_metadata"))
+        self.assert_survives_cleanups(self.claim(*left))
+
+    def test_a_claim_does_not_keep_the_other_jobs_of_a_killed_run(self):
+        both = [self.ended(job) for job in (JOB_A, JOB_C)]
+        self.kill(self.retention(), 2)
+        removed, left = sorted(both, key=lambda each: os.path.exists(f"{each[0]}/_metadata"))
+        self.assert_survives_cleanups(self.claim(*left))
+        self.assert_deleted(removed[1])
+
+    def test_a_claim_of_a_checkpoint_that_the_last_check_kept_keeps_its_files(self):
+        both = [self.ended(job) for job in (JOB_A, JOB_C)]
+
+        def start_trials():
+            for number, (checkpoint, _) in enumerate(both):
+                self.store_job(self.kubernetes, f"trial{number}", JOB_B, checkpoint)
+            self.clock.advance(monotonic=31)
+
+        command = ("gc", "run", "--folder", self.deep, *MONTH, "--kubernetes", "-A", "--apply")
+        self.run_paused(command, Fault("stop", 1, "rename"), start_trials)
+        (left,) = (each for each in both if os.path.exists(f"{each[0]}/_metadata"))
+        for number in range(2):
+            self.kubernetes.drop(f"trial{number}")
+        shutil.rmtree(self.storage.ha_directory)
+        green = self.claim(*left)
+        self.clock.advance(wall=40 * DAY)
+        self.prepare(*command)
+        self.assert_intact(green)
+
+    def test_a_run_that_removed_its_checkpoints_is_finished_without_its_trash(self):
+        _, shared = self.ended()
+        self.kill(self.retention(), 2)
+        self.clock.advance(wall=30 * DAY)
+        self.prepare("gc", "purge", "--folder", self.deep, "--older-than", "1d")
+        self.assert_exist(shared)
+        self.prepare(*self.retention())
+        self.assert_deleted(shared)
+
+    def test_a_claim_after_a_killed_undo_keeps_its_files(self):
+        both = [self.ended(job) for job in (JOB_A, JOB_C)]
+        self.kill(("undo", self.undo_id(self.prepare(*self.retention()))), 6)
+        (restored,) = (each for each in both if os.path.exists(f"{each[0]}/_metadata"))
+        self.assert_survives_cleanups(self.claim(*restored))
+
+    def test_a_claim_after_a_recovery_keeps_its_files(self):
+        lender = self.ended()
+        self.prepare(*self.retention())
+        self.prepare("recover", JOB_A, "--storage", self.deep, "--yes")
+        self.assert_survives_cleanups(self.claim(*lender))
+
+    def test_a_slow_run_without_a_trash_knows_which_checkpoints_it_has_removed(self):
+        for at in range(1, 5):
+            self.reset()
+            jobs = [self.ended(job) for job in (JOB_A, JOB_C, "d" * 32)]
+            result = self.run_paused(self.retention("--delete"), Fault("stop", at, "unlink"), lambda: self.clock.advance(monotonic=31))
+            self.check(result.code == 0, "the run failed")
+            self.assert_deleted(*(shared for _, shared in jobs))
+
+    def test_a_skipped_checkpoint_does_not_keep_the_files_of_other_jobs(self):
+        both = [self.ended(job) for job in (JOB_A, JOB_C)]
+        lent = self.checkpoint(f"{self.deep}/{JOB_B}", 2, [shared for _, shared in both])
+        self.run_paused(self.retention(), Fault("stop", 1, "rename"), lambda: shutil.rmtree(both[0][0]))
+        self.prepare("gc", "purge", "--folder", self.deep, "--older-than", "0s")
+        self.clock.advance(wall=40 * DAY)
+        shutil.rmtree(os.path.dirname(lent))
+        self.prepare(*self.retention())
+        self.assert_exist(both[0][1])
+        self.assert_deleted(both[1][1])
+
+    def test_a_claim_during_a_run_keeps_its_files(self):
+        lender, (_, unused) = self.ended(), self.ended(JOB_C)
+        self.run_paused(self.retention(), Fault("stop", 1, "rename"), lambda: self.claim(*lender))
+        self.assert_deleted(unused)
+        self.assert_survives_cleanups(f"{self.cp2}/{JOB_B}/chk-9")
+
+    def test_a_recovery_does_not_renew_the_trash_of_other_jobs(self):
+        self.ended()
+        _, shared = self.ended(JOB_C)
+        self.prepare(*self.retention())
+        self.storage.snapshot()  # gives the plan its simulated time
+        self.clock.advance(wall=30 * DAY)
+        self.prepare("recover", JOB_A, "--storage", self.deep, "--yes")
+        self.prepare("gc", "purge", "--folder", self.deep)
+        self.assertEqual([path for path in self.storage.snapshot() if path.endswith(os.path.basename(shared))], [])
+
+    def test_a_killed_run_does_not_release_the_files_of_a_checkpoint_that_was_restored_since(self):
+        for uses_undo in True, False:
+            self.reset()
+            *_, lender = (self.ended(number=number) for number in (1, 2, 3))
+            run = self.undo_id(self.prepare("checkpoints", "delete", lender[0], "--ended"))
+            self.kill(self.retention(), 2)
+            self.prepare(*(("undo", run) if uses_undo else ("recover", JOB_A, "--storage", self.deep, "--yes")))
+            self.assert_survives_cleanups(self.claim(*lender))
