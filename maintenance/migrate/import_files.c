@@ -136,6 +136,7 @@ enum hf_status hf_import_check_files(struct hf_import *m, struct hf_error *err)
 {
     json_t *file;
     enum there there = ABSENT;
+    bool has_warned = false;
     size_t i;
     enum hf_status status = hf_import_record_mark(m, err);
 
@@ -155,10 +156,17 @@ enum hf_status hf_import_check_files(struct hf_import *m, struct hf_error *err)
         *(there == SAME ? &m->there : &m->created) += 1;
         m->unwritten += there != SAME && strcmp(hf_json_text(file, "how"), "java") != 0 &&
                         !hf_import_is_result(file);
+        const bool replaces_shared = there != SAME && there != ABSENT && is_shared(m, file);
+        if (replaces_shared && !has_warned)
+            hf_import_warn(m,
+                           "%s is replaced, and the source may use it too. Until an undo, the "
+                           "source can then be restored only where the new paths work",
+                           hf_json_text(file, "uri"));
+        has_warned |= replaces_shared;
         if (there != SAME)
-            hf_import_record_set(file, there == ABSENT      ? HF_IMPORT_MADE
-                                       : is_shared(m, file) ? HF_IMPORT_REPLACED_SHARED
-                                                            : HF_IMPORT_REPLACED);
+            hf_import_record_set(file, there == ABSENT   ? HF_IMPORT_MADE
+                                       : replaces_shared ? HF_IMPORT_REPLACED_SHARED
+                                                         : HF_IMPORT_REPLACED);
     }
     return status;
 }

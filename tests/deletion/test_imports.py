@@ -289,6 +289,12 @@ class Kills(ImportScenario):
             self.assert_recoverable(self.kubernetes)
         self.assert_recoverable(self.daemon)
 
+    def test_the_replacement_of_the_metadata_of_the_source_is_announced(self):
+        self.reset(in_bucket=True)
+        self.suspended_on_kubernetes_ha()
+        result = self.prepare(*self.import_(self.kubernetes, self.daemon, "--rewrite", "s3://bkt/cp1=s3a://bkt/cp1", "--dry-run"))
+        self.assertIn("_metadata is replaced, and the source may use it too", result.output)
+
     def test_move_that_was_killed(self):
         for number in itertools.count(1):
             self.reset()
