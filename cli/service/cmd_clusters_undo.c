@@ -91,8 +91,12 @@ static int dry_run(struct hf_cli *cli, const json_t *entry)
         .scope = hf_cli_cluster_cell(entry, cluster)};
     int code = hf_cli_dry_run(cli, &change);
     fflush(cli->out);
-    if (code == 0 && json_object_get(plan, "files") != NULL)
+    if (code == 0 && json_object_get(plan, "files") != NULL) {
+        hf_cli_warn(
+            "not checked: whether the jobs can be recovered, because their files are still in the "
+            "trash");
         return hf_cli_retired_files_restore(cli, json_object_get(plan, "files"), NULL);
+    }
     return code != 0 ? code
                      : verdict_exit(cli, plan,
                                     hf_cli_trash_check(cli, hf_cli_text(entry, "id", ""), plan));
@@ -223,7 +227,8 @@ const struct hf_cli_command hf_command_clusters_undo = {
     .summary = "Restore a cluster, job, application or quarantine from the daemon's trash",
     .description =
         "A discarded quarantine returns to quarantine. `holdfast undo` lists the IDs. The jobs are "
-        "verified as by `checkpoints verify`, also with --dry-run.",
+        "verified as by `checkpoints verify`, also with --dry-run unless their files are in the "
+        "trash.",
     .run = clusters_undo,
     .options = HF_CLI_DAEMON "namespace",
     .changes = true,

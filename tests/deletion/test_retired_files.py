@@ -81,7 +81,8 @@ class RetiredCluster(WithFiles):
         self.check(self.files() == others, f"left or missing: {self.files().keys() ^ others.keys()}")
         self.check(self.storage.is_remote or not os.path.exists(job.directory), "empty directories remain")
         self.prepare("prune", self.uri(self.storage.root), "--holdfast")
-        self.check(self.prepare("undo", self.undo_id(result), "--dry-run") and self.files() == others, "the dry run restored files")
+        self.assertIn("not checked: whether the jobs", self.prepare("undo", self.undo_id(result), "--dry-run").output)
+        self.check(self.files() == others, "the dry run restored files")
 
         self.check(self.printed(result, "undo")[0].code == 0, "the undo failed")
         self.check(self.files() == before and self.daemon.jobs("orders") == jobs, "the undo is incomplete")
