@@ -7,6 +7,7 @@
 #include "maintenance/executor/listings.h"
 #include "maintenance/migrate/import_results.h"
 #include "maintenance/storage/files_folder.h"
+#include "maintenance/storage/work_dir_owner.h"
 
 #include <string.h>
 #include <unistd.h>
@@ -116,7 +117,7 @@ static bool would_lock_out_daemon(const struct hf_import *m, const char *storage
     const char *directory;
     json_t *unused;
 
-    if (geteuid() == 0 || hf_files_folder_path(storage, path) == NULL ||
+    if (hf_files_folder_path(storage, path) == NULL || hf_work_dir_may_create(path) ||
         (hf_gc_path_in(home, NULL, path, ".holdfast") == HF_OK && access(home, F_OK) == 0))
         return false;
     json_object_foreach(json_object_get(listing, "directories"), directory, unused)

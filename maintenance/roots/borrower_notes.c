@@ -4,6 +4,7 @@
 #include "base/uri.h"
 #include "maintenance/roots/locations.h"
 #include "maintenance/storage/files_folder.h"
+#include "maintenance/storage/work_dir_owner.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -87,6 +88,8 @@ static enum hf_status write_note(struct hf_gc_files *files, const char *lender_p
     if (may_create || files != hf_files_folder() || geteuid() == 0)
         return write_in(files, directory, job, borrower, err);
     hf_error_set(err, status, "%.300s has no .holdfast that you may write to", directory);
+    if (hf_work_dir_may_create(directory))
+        status = write_in(files, directory, job, borrower, err);
     for (char *end = strchr(directory, '\0'); status != HF_OK && end != NULL;
          end = strrchr(directory, '/')) {
         *end = '\0';

@@ -22,7 +22,7 @@ HF_MUST_USE enum hf_status hf_borrower_notes_write(json_t *loans, struct hf_gc_f
                                                    struct hf_error *err);
 
 /* HF_OK also if the note exists. The daemon cannot use a mounted `.holdfast` of another user, so
- * without `may_create` only root creates one. Other users write to the nearest one above. */
+ * without `may_create` only root and its rightful owner create one. Other users write to the nearest one above. */
 HF_MUST_USE enum hf_status hf_borrower_note_add(struct hf_files_by_uri *storages,
                                                 const char *lender, const char *borrower,
                                                 bool may_create, struct hf_error *err);

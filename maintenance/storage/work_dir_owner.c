@@ -61,12 +61,12 @@ static bool find_only_user(int directory, struct stat *out)
     return is_only && out->st_uid != 0;
 }
 
-bool hf_work_dir_owner(int directory, struct hf_new_access *out)
+static bool choose_owner(int directory, struct hf_new_access *out)
 {
     struct stat parent;
     struct stat job;
 
-    if (geteuid() != 0 || fstat(directory, &parent) != 0 || (parent.st_mode & 022) == 0)
+    if (fstat(directory, &parent) != 0 || (parent.st_mode & 022) == 0)
         return false;
     const bool is_sticky = (parent.st_mode & S_ISVTX) != 0;
     *out = (struct hf_new_access){0, parent.st_gid, parent.st_mode & 03777};
@@ -77,4 +77,26 @@ bool hf_work_dir_owner(int directory, struct hf_new_access *out)
         return false;
     out->uid = job.st_uid;
     return true;
+}
+
+bool hf_work_dir_owner(int directory, struct hf_new_access *out)
+{
+    return geteuid() == 0 && choose_owner(directory, out);
+}
+
+bool hf_work_dir_may_create(const char *directory)
+{
+    struct hf_new_access access;
+    struct stat parent;
+
+    if (geteuid() == 0)
+        return true;
+    const int fd = open(directory, O_PATH | O_DIRECTORY | O_CLOEXEC);
+    if (fd < 0)
+        return false;
+    const bool is_owner = choose_owner(fd, &access)
+                              ? access.uid == geteuid()
+                              : fstat(fd, &parent) == 0 && parent.st_uid == geteuid();
+    close(fd);
+    return is_owner;
 }

@@ -409,6 +409,17 @@ class Users(Tree):
         self.prepare("undo", self.undo_id(done))
         self.assertEqual(access(metadata), before[metadata])
 
+    def test_an_import_leaves_a_note_unless_that_would_lock_out_the_daemon(self):
+        for user, owner, mode, has_note in (FLINK, FLINK, 0o755, True), (FLINK, 0, 0o777, True), (OPERATOR, FLINK, 0o775, False):
+            self.reset()
+            far = f"{self.storage.root}/teams/b/checkpoints"
+            self.store_job(self.kubernetes, "orders", JOB_A, self.checkpoint(f"{far}/{JOB_A}", 1))
+            give(self.storage.root, group=SHARED, directories=0o775)
+            os.chown(far, owner, SHARED)
+            os.chmod(far, mode)
+            result = self.run_as(user, "import", "--from", "kubernetes", "--kubeconfig", self.sandbox.kubeconfig, "--to", "holdfast", "--cluster-id", "orders", "--yes")
+            self.assertEqual((bool(glob.glob(f"{far}/.holdfast/borrowers/*")), "no note was left" in result.output), (has_note, not has_note))
+
     def test_a_backup_and_a_restored_store(self):
         self.cancelled_job()
         home = f"{self.sandbox.work}/var"
