@@ -81,6 +81,10 @@ _REASONS = {
         "TestLeaderLatch.testNoServerAtStart()",  # signals before it counts; on a busy machine, it fails in half of the runs on ZooKeeper
         # Expires the session while the second lock is being acquired. On a busy machine, 1 % of these scenarios fail on ZooKeeper too.
         "TestInterProcessSemaphoreMutex.testKilledSession()",
+        # Creates a znode while the watch is still being added in the background. That loses the event on ZooKeeper too.
+        "TestPersistentWatcher.testConnectionLostRecursive()",
+        # The client can replace the expired session before the next request, on ZooKeeper too.
+        "TestRetryLoop.testRetryForeverWithSessionFailed()",
         "TestSharedCount.testMultiClients()",  # Curator reads the value once more when it hears that it is connected
         "TestInterProcessMutex.testReentrantSingleLock()"),  # gives its lock back before it takes its mark away
     "does not fit the released jars of Curator, Mockito or Java, before it asks a server: so it is on ZooKeeper": (
