@@ -178,6 +178,14 @@ static enum hf_status trash_files(const struct hf_executor_run *run,
     if (status == HF_OK && done.kept > 0)
         return hf_error_set(err, HF_CONFLICT, "%" PRIu64 " file(s) of the plan were kept: %.400s",
                             done.kept, done.kept_why);
+    /* Flink deletes a claimed checkpoint, and still uses its shared files. */
+    for (size_t i = 0; status == HF_OK && !run->is_mirror && i < count; i++) {
+        if (files[i].outcome == HF_EXECUTOR_ABSENT && hf_gc_is_metadata(files[i].uri))
+            return hf_error_set(err, HF_CONFLICT,
+                                "%.300s has disappeared, so a job may have claimed it. The "
+                                "remaining files were kept; check them with `holdfast gc plan`",
+                                files[i].uri);
+    }
     return status;
 }
 

@@ -4,7 +4,7 @@ import shutil
 
 from tests.deletion.clock import DAY, HOUR
 from tests.deletion.programs import Fault
-from tests.deletion.scenario import JOB_A, JOB_B
+from tests.deletion.scenario import JOB_A, JOB_B, PluginJob
 from tests.deletion.test_evidence import JOB_C, MONTH, Evidence
 from tests.lib.failure import require
 
@@ -146,3 +146,13 @@ class UnfinishedRuns(Evidence):
             self.kill(self.retention(), 2)
             self.prepare(*(("undo", run) if uses_undo else ("recover", JOB_A, "--storage", self.deep, "--yes")))
             self.assert_survives_cleanups(self.claim(*lender))
+
+    def test_a_claim_during_a_retirement_keeps_its_files(self):
+        job = PluginJob(self, "blue", JOB_A, self.deep)
+        claimed = job.complete(1, [shared := job.shared_file()])
+        job.suspend()
+        self.clock.advance(wall=1)
+        result = self.run_paused(("clusters", "delete", "blue", "--with-files"), Fault("stop", 1, "rename"), lambda: self.claim(claimed, shared))
+        self.assert_exist(shared)
+        self.assert_survives_cleanups(f"{self.cp2}/{JOB_B}/chk-9")
+        self.check(result.code == 5, "the kept files were not reported")
