@@ -27,6 +27,8 @@ struct command {
     const struct hf_evidence *seen;
     /* The target has the HA metadata. */
     bool is_written;
+    /* A directory that the jobs reference has no note that protects their files. */
+    bool lacks_note;
 };
 
 static const struct hf_gc_store *notes_of(const struct command *c)
@@ -186,16 +188,23 @@ static enum hf_status read_back(struct command *c, struct hf_error *err)
     return status;
 }
 
-static enum hf_status write_metadata(struct command *c, struct hf_error *err)
+static void note_loans(struct command *c)
 {
-    struct hf_import_target *t = &c->target;
     struct hf_error why = {0};
 
-    if (hf_import_note_loans(&t->import, &why) != HF_OK)
+    c->lacks_note = hf_import_note_loans(&c->target.import, &why) != HF_OK;
+    if (c->lacks_note)
         hf_cli_warn(
             "no note was left in a directory that the jobs reference: %s. Name the new HA "
             "service in each cleanup there",
             why.text);
+}
+
+static enum hf_status write_metadata(struct command *c, struct hf_error *err)
+{
+    struct hf_import_target *t = &c->target;
+
+    note_loans(c);
     if (t->place.kind == HF_HA_HOLDFAST)
         return hf_cli_daemon_import(t->cli, t->place.path, &t->import, err);
     enum hf_status status = hf_import_objects(&t->import, true, err);
@@ -350,7 +359,15 @@ static int report_source(const struct command *c, enum hf_status status, struct 
             ? "The HA metadata at the source was deleted. The undo of the import restores it."
             : "The source still has the HA metadata. Do not start the cluster there; --move "
               "deletes it.");
-    return 0;
+    /* Without --move, the source's HA metadata still protects the files. */
+    if (!cli->opt.move || !c->lacks_note)
+        return 0;
+    fflush(cli->out);
+    hf_error_set(err, HF_UNAVAILABLE,
+                 "the move is complete, and the cluster can start. But no note protects its "
+                 "checkpoints from a cleanup that names only the old HA service. Add the new "
+                 "service to each context, cron job and daemon that cleans up their directory");
+    return hf_cli_fail(err);
 }
 
 static int leave_source(struct command *c)
@@ -392,6 +409,7 @@ static int finish_move(struct command *c, const char *note, const char *scope)
     if (!hf_cli_confirm(t->cli, &change, &code))
         return code != 0 ? code : hf_import_target_report(t, "planned");
     snprintf(t->note, sizeof t->note, "%s", note);
+    note_loans(c);
     code = hf_import_target_report(t, "imported");
     return code != 0 ? code
                      : report_source(c, hf_import_source_finish(&c->source, note, &err), &err);
