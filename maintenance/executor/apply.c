@@ -34,6 +34,8 @@ struct applying {
     /* The `_metadata` files that the plan has seen, and that the run has not removed: their number
      * by hf_gc_plan_job_key. */
     json_t *metadata_left;
+    /* The plan has a `_metadata` with a time. Those of the daemon's discards have none. */
+    bool has_listed_metadata;
     struct hf_gc_batch *batch;
     struct hf_empty_directories directories;
     /* The directory of the last deleted file, to be removed when the next file is elsewhere.
@@ -228,9 +230,10 @@ static enum hf_status find_metadata(void *arg, const struct hf_gc_plan_entry *en
     struct applying *a = arg;
 
     a->recheck.affects_pins |= pass_of(entry) == PASS_METADATA;
-    return pass_of(entry) == PASS_METADATA && entry->modified_ms != 0
-               ? count_metadata(a, entry->path, 1)
-               : HF_OK;
+    if (pass_of(entry) != PASS_METADATA || entry->modified_ms == 0)
+        return HF_OK;
+    a->has_listed_metadata = true;
+    return count_metadata(a, entry->path, 1);
 }
 
 static enum hf_status set_mark(const struct applying *a, const char *mark, const char *content)
@@ -254,7 +257,7 @@ static enum hf_status record_metadata_pass(struct applying *a)
             hf_json_append(&jobs, a->metadata_left, JSON_COMPACT) && hf_buf_append_u8(&jobs, 0);
         return set_mark(a, "metadata-skipped", has_jobs ? (const char *)jobs.data : "");
     }
-    return a->head.is_tree && a->recheck.affects_pins ? set_mark(a, "metadata-done", "") : HF_OK;
+    return a->has_listed_metadata ? set_mark(a, "metadata-done", "") : HF_OK;
 }
 
 static enum hf_status run_passes(struct applying *a)

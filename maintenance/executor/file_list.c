@@ -375,14 +375,20 @@ static bool has_directory(const struct hf_gc_store *store)
            store->files->ops->stat(store->files, store->folder, &entry, NULL) != HF_NOT_FOUND;
 }
 
-static bool has_skipped_metadata(const struct trashing *t)
+/* NULL: the group has no `_metadata`. */
+static const char *metadata_mark(const struct trashing *t)
 {
+    const char *mark = NULL;
+
     for (size_t k = 0; k < t->group->count; k++) {
         const struct hf_executor_file *file = &t->files[t->group->members[k]];
-        if (file->outcome != HF_EXECUTOR_DONE && hf_gc_is_metadata(file->uri))
-            return true;
+        if (!hf_gc_is_metadata(file->uri))
+            continue;
+        if (file->outcome != HF_EXECUTOR_DONE)
+            return "metadata-skipped";
+        mark = "metadata-done";
     }
-    return false;
+    return mark;
 }
 
 static enum hf_status trash_group(void *arg, struct group *group)
@@ -407,9 +413,9 @@ static enum hf_status trash_group(void *arg, struct group *group)
     if (status != HF_OK || !has_plan)
         return status;
     const struct hf_gc_plan_state copies = {.is_local = !is_remote, .is_remote = is_remote};
-    if (has_skipped_metadata(t))
-        status =
-            hf_gc_plan_set_mark(&group->store, t->run->id, &copies, "metadata-skipped", "", t->err);
+    const char *mark = metadata_mark(t);
+    if (mark != NULL)
+        status = hf_gc_plan_set_mark(&group->store, t->run->id, &copies, mark, "", t->err);
     return status == HF_OK
                ? hf_gc_plan_set_mark(&group->store, t->run->id, &copies, "done", "", t->err)
                : status;

@@ -285,7 +285,9 @@ static enum hf_status on_entry(void *arg, const struct hf_gc_plan_entry *entry)
     }
     if (w->is_second_pass && w->mode == HF_GC_PERFORM && !w->has_marked_restoring) {
         w->has_marked_restoring = true;
-        hf_gc_plan_mark_restoring(w->store, w->run.id);
+        const enum hf_status marked = hf_gc_plan_mark_restoring(w->store, w->run.id, w->err);
+        if (marked != HF_OK)
+            return marked;
     }
     enum hf_status status =
         hf_gc_store_trash(root, w->run.head.inside, w->run.id, entry->path, from, w->err);

@@ -458,13 +458,20 @@ enum hf_status hf_gc_plan_set_mark(const struct hf_gc_store *store, const char *
                : status;
 }
 
-void hf_gc_plan_mark_restoring(const struct hf_gc_store *store, const char *id)
+enum hf_status hf_gc_plan_mark_restoring(const struct hf_gc_store *store, const char *id,
+                                         struct hf_error *err)
 {
     struct hf_gc_plan_state state;
-    struct hf_error ignored;
 
-    if (hf_gc_plan_state(store, id, false, &state, &ignored) == HF_OK && !state.undone)
-        (void)!hf_gc_plan_set_mark(store, id, &state, "restoring", "", &ignored);
+    enum hf_status status = hf_gc_plan_state(store, id, false, &state, err);
+    if (status == HF_OK && !state.undone)
+        status = hf_gc_plan_set_mark(store, id, &state, "restoring", "", err);
+    return status == HF_OK
+               ? HF_OK
+               : hf_error_wrap(
+                     err, status,
+                     "a checkpoint stays in the trash, because its restoration cannot be "
+                     "recorded. Make the plan's directory writable, and repeat the command");
 }
 
 const char *hf_gc_plan_job_key(const char *metadata, char out[HF_GC_JOB_KEY_SIZE])

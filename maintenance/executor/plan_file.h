@@ -86,7 +86,7 @@ struct hf_gc_plan_state {
     bool is_local;
     bool is_remote;
     bool done;
-    /* A run that removes `_metadata` files first has finished that pass. */
+    /* The run has removed all `_metadata` files of its plan. */
     bool metadata_done;
     /* The run has kept a `_metadata` of its plan, or has not found it. */
     bool metadata_skipped;
@@ -107,8 +107,9 @@ HF_MUST_USE enum hf_status hf_gc_plan_set_mark(const struct hf_gc_store *store, 
                                                const struct hf_gc_plan_state *state,
                                                const char *mark, const char *content,
                                                struct hf_error *err);
-/* Sets the mark `restoring`. A failure is ignored, because files must be restorable on a full storage. */
-void hf_gc_plan_mark_restoring(const struct hf_gc_store *store, const char *id);
+/* Sets the mark `restoring`. Without it, the plan would hide a later claim of a restored checkpoint. */
+HF_MUST_USE enum hf_status hf_gc_plan_mark_restoring(const struct hf_gc_store *store,
+                                                     const char *id, struct hf_error *err);
 /* The JSON content of a mark. NULL: it is missing, empty or unreadable. */
 json_t *hf_gc_plan_get_mark(const struct hf_gc_store *store, const char *id, const char *mark);
 /* Appends the JSON content of each mark whose name begins with `prefix`, from both copies. */

@@ -86,8 +86,9 @@ static enum hf_status move_next(struct hf_files_by_uri *places, const json_t *en
          ++*at) {
         const json_t *entry = json_array_get(entries, *at);
         if (hf_gc_is_metadata(hf_json_text(entry, "path")))
-            hf_gc_plan_mark_restoring(&m.store, hf_json_text(entry, "run"));
-        status = add(places, batch, entry, *at, err);
+            status = hf_gc_plan_mark_restoring(&m.store, hf_json_text(entry, "run"), err);
+        if (status == HF_OK)
+            status = add(places, batch, entry, *at, err);
     }
     if (status == HF_OK)
         status = hf_gc_batch_flush(batch, err);

@@ -39,6 +39,8 @@ struct reading {
     const struct hf_gc_history *run;
     /* The jobs in its mark `metadata-skipped`. NULL: any. */
     const json_t *skipped;
+    /* The result of has_removed_all. */
+    enum { COUNT_UNREAD, COUNT_COMPLETE, COUNT_INCOMPLETE } count;
 };
 
 static uint64_t time_of(const json_t *times, const char *job_path)
@@ -77,8 +79,24 @@ static bool is_own(const struct hf_removals *removals, const char *run)
     return removals->own_run != NULL && strcmp(removals->own_run, run) == 0;
 }
 
+/* Older versions record at most how many files a run has removed. */
+static bool has_removed_all(struct reading *r)
+{
+    if (r->count == COUNT_UNREAD) {
+        json_auto_t *done = hf_gc_plan_get_mark(r->store, r->run->id, "done");
+        struct hf_gc_history planned;
+        struct hf_error ignored;
+        const bool is_complete =
+            done != NULL &&
+            hf_gc_history_read(r->store, r->run->id, HF_GC_SUMS, &planned, &ignored) == HF_OK &&
+            planned.files == (uint64_t)hf_json_int(done, "files");
+        r->count = is_complete ? COUNT_COMPLETE : COUNT_INCOMPLETE;
+    }
+    return r->count == COUNT_COMPLETE;
+}
+
 /* Whether the marks of the run show that it has removed the planned checkpoints of this job. */
-static bool is_marked_removed(const struct reading *r, const char *metadata)
+static bool is_marked_removed(struct reading *r, const struct hf_gc_plan_entry *metadata)
 {
     const struct hf_gc_plan_state *marks = &r->run->marks;
     char key[HF_GC_JOB_KEY_SIZE];
@@ -87,11 +105,16 @@ static bool is_marked_removed(const struct reading *r, const char *metadata)
         return false;
     if (marks->metadata_skipped)
         return json_is_object(r->skipped) &&
-               json_object_get(r->skipped, hf_gc_plan_job_key(metadata, key)) == NULL;
-    return marks->done || marks->metadata_done || is_own(r->removals, r->run->id);
+               json_object_get(r->skipped, hf_gc_plan_job_key(metadata->path, key)) == NULL;
+    if (marks->metadata_done || is_own(r->removals, r->run->id))
+        return true;
+    /* The trash is better evidence than the count, because it also shows what was put back. */
+    const bool has_trash = r->run->head.trash && !marks->purging && !marks->purged;
+    const bool is_discard = metadata->modified_ms == 0;
+    return marks->done && (is_discard || (!has_trash && has_removed_all(r)));
 }
 
-static enum hf_status add_planned_checkpoint(const struct reading *r,
+static enum hf_status add_planned_checkpoint(struct reading *r,
                                              const struct hf_gc_plan_entry *entry)
 {
     const struct hf_gc_history *run = r->run;
@@ -103,7 +126,7 @@ static enum hf_status add_planned_checkpoint(const struct reading *r,
 
     if (hf_gc_path_in(path, NULL, run->head.roots[0], entry->path) != HF_OK)
         return HF_OK;
-    if (is_marked_removed(r, entry->path) || HF_MUTANT(gc_plan_counts_as_done)) {
+    if (is_marked_removed(r, entry) || HF_MUTANT(gc_plan_counts_as_done)) {
         add_removed(r->removals, path, entry->modified_ms, last_run_ms);
         return HF_OK;
     }
@@ -138,7 +161,7 @@ static bool is_unfinished(const struct hf_gc_history *run)
 
 static enum hf_status on_entry(void *arg, const struct hf_gc_plan_entry *entry)
 {
-    const struct reading *r = arg;
+    struct reading *r = arg;
     char key[PLANNED_KEY_SIZE];
 
     if (!entry->is_file)
@@ -184,6 +207,7 @@ static enum hf_status on_run(void *arg, const struct hf_gc_history *run)
                                : NULL;
     r->run = run;
     r->skipped = skipped;
+    r->count = COUNT_UNREAD;
     if (run->marks.undone) {
         (void)!hf_gc_plan_read(r->store, run->id, &head, on_restored_entry, r, &ignored);
     } else if (hf_gc_plan_read(r->store, run->id, &head, on_entry, r, &ignored) == HF_OK &&

@@ -1,4 +1,5 @@
 """A plan explains a missing checkpoint only if its run has removed that checkpoint."""
+import glob
 import os
 import shutil
 
@@ -156,3 +157,35 @@ class UnfinishedRuns(Evidence):
         self.assert_exist(shared)
         self.assert_survives_cleanups(f"{self.cp2}/{JOB_B}/chk-9")
         self.check(result.code == 5, "the kept files were not reported")
+
+    def remove_new_marks(self):
+        """Leaves the plans as version 0.7.0 writes them."""
+        for mark in glob.glob(f"{self.deep}/.holdfast/plans/*/metadata-*"):
+            os.unlink(mark)
+
+    def purge(self):
+        self.clock.advance(wall=30 * DAY)
+        self.prepare("gc", "purge", "--folder", self.deep, "--older-than", "0s")
+
+    def test_a_checkpoint_that_an_older_run_skipped_may_have_been_claimed(self):
+        for is_purged in False, True:
+            self.reset()
+            lender, _ = self.ended(), self.ended(JOB_C)
+            self.run_paused(self.retention(), Fault("stop", 1, "rename"), lambda claimed=lender: self.claim(*claimed))
+            self.remove_new_marks()
+            if is_purged:
+                self.purge()
+            self.assert_survives_cleanups(f"{self.cp2}/{JOB_B}/chk-9")
+
+    def test_a_checkpoint_that_an_older_run_removed_releases_its_files(self):
+        for is_purged in False, True:
+            self.reset()
+            checkpoint, shared = self.ended()
+            self.prepare("checkpoints", "delete", checkpoint, "--ended")
+            self.remove_new_marks()
+            if is_purged:
+                self.purge()
+            self.assert_exist(shared)
+            self.clock.advance(wall=40 * DAY)
+            self.prepare(*self.retention())
+            self.assert_deleted(shared)

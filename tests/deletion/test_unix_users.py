@@ -420,6 +420,30 @@ class Users(Tree):
             result = self.run_as(user, "import", "--from", "kubernetes", "--kubeconfig", self.sandbox.kubeconfig, "--to", "holdfast", "--cluster-id", "orders", "--yes")
             self.assertEqual((bool(glob.glob(f"{far}/.holdfast/borrowers/*")), "no note was left" in result.output), (has_note, not has_note))
 
+    def test_a_move_without_a_note_completes_and_is_reported(self):
+        far = f"{self.storage.root}/teams/b/checkpoints"
+        self.store_job(self.kubernetes, "orders", JOB_A, self.checkpoint(f"{far}/{JOB_A}", 1))
+        give(self.storage.root, group=SHARED, directories=0o775)
+        result = self.run_as(OPERATOR, "import", "--from", "kubernetes", "--kubeconfig", self.sandbox.kubeconfig, "--to", "holdfast", "--cluster-id", "orders",
+                             "--move", "--yes", code=8)
+        self.assertIn("the move is complete", result.output)
+        self.run_as(OPERATOR, "checkpoints", "verify", "orders", JOB_A)
+
+    def test_a_checkpoint_is_restored_only_if_its_plan_can_record_that(self):
+        for uses_undo in False, True:
+            self.reset()
+            checkpoint = self.checkpoint(f"{self.cp1}/{JOB_A}", 1)
+            give(self.storage.root, group=SHARED, directories=0o775)
+            run = self.undo_id(self.run_as(FLINK, "checkpoints", "delete", checkpoint, "--ended", "--yes"))
+            (plan,) = glob.glob(f"{self.cp1}/.holdfast/plans/*")
+            command = ("undo", run, "--yes") if uses_undo else ("recover", JOB_A, "--storage", self.cp1, "--yes")
+            os.chmod(plan, 0o555)
+            self.assertIn("writable", self.run_as(FLINK, *command, code=8).output)
+            self.assertFalse(os.path.exists(f"{checkpoint}/_metadata"))
+            os.chmod(plan, 0o755)
+            self.run_as(FLINK, *command)
+            self.assert_intact(checkpoint)
+
     def test_a_backup_and_a_restored_store(self):
         self.cancelled_job()
         home = f"{self.sandbox.work}/var"
