@@ -27,7 +27,7 @@ struct command {
     const struct hf_evidence *seen;
     /* The target has the HA metadata. */
     bool is_written;
-    /* A directory that the jobs reference has no note that protects their files. */
+    /* A readable directory has refused the note that protects the jobs' files. */
     bool lacks_note;
 };
 
@@ -191,13 +191,14 @@ static enum hf_status read_back(struct command *c, struct hf_error *err)
 static void note_loans(struct command *c)
 {
     struct hf_error why = {0};
+    struct hf_error impossible = {0};
 
-    c->lacks_note = hf_import_note_loans(&c->target.import, &why) != HF_OK;
-    if (c->lacks_note)
+    c->lacks_note = hf_import_note_loans(&c->target.import, &impossible, &why) != HF_OK;
+    if (c->lacks_note || impossible.status != HF_OK)
         hf_cli_warn(
             "no note was left in a directory that the jobs reference: %s. Name the new HA "
             "service in each cleanup there",
-            why.text);
+            c->lacks_note ? why.text : impossible.text);
 }
 
 static enum hf_status write_metadata(struct command *c, struct hf_error *err)
@@ -609,6 +610,7 @@ const struct hf_cli_command hf_command_import = {
               {5, "the cluster may be running, or the target has other HA state"},
               {8,
                "a result store, a job's JARs or rewritten paths were not checked; with --undo, a "
-               "job at the import's source"},
+               "job at the import's source. Also if --move is complete, but was denied the note "
+               "that protects the checkpoints"},
               {10, "the archive is corrupt, or an imported job is not restorable"}},
 };

@@ -183,8 +183,10 @@ void hf_import_verify_plan(struct hf_import *m);
 /* Writes the files that are missing and the listing (import_listing.h), and calls hf_import_verify_target. */
 HF_MUST_USE enum hf_status hf_import_write_files(struct hf_import *m, struct hf_error *err);
 /* Call afterwards. Leaves a note in each directory that a job references from elsewhere. Returns the
- * first failure, and still writes the other notes. */
-HF_MUST_USE enum hf_status hf_import_note_loans(const struct hf_import *m, struct hf_error *err);
+ * first failure, and still writes the other notes. Sets `impossible` instead if a directory cannot be read
+ * from here, or if there is no HA file that a note could lead to. */
+HF_MUST_USE enum hf_status hf_import_note_loans(const struct hf_import *m,
+                                                struct hf_error *impossible, struct hf_error *err);
 /* With is_return: creates the checkpoint objects that have been deleted since the export. */
 HF_MUST_USE enum hf_status hf_import_return_objects(struct hf_import *m, struct hf_error *err);
 /* The run that replaces a file. Its ID follows from the new content, so the note and the archive

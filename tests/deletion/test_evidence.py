@@ -6,7 +6,7 @@ import shutil
 
 from tests.deletion import flink_format
 from tests.deletion.clock import DAY, HOUR
-from tests.deletion.ha_store import Pointer
+from tests.deletion.ha_store import GRAPH, Pointer
 from tests.deletion.sandbox import CRON
 from tests.deletion.scenario import FIXED_ID, JOB_A, JOB_B, PluginJob, Scenario
 from tests.lib import messages
@@ -402,6 +402,19 @@ class Notes(Evidence):
         self.sweep(self.deep, "--unclaimed")
         self.check("cluster green" in self.retain(far, *self.kubernetes.options, "--apply").output, "the cluster is not named")
         self.assert_intact(green)
+
+    def test_an_import_leaves_a_note_for_a_checkpoint_that_becomes_a_restore_path(self):
+        job = PluginJob(self, "green", JOB_B, self.deep)
+        green = job.complete(3)
+        job.suspend()
+        self.prepare("import", "--from", "holdfast", "--to", self.zookeeper.location, "--cluster-id", "green", "--storage-dir", self.uri(self.storage.ha_directory), "--move")
+        self.retain(self.deep, "--no-ha")
+        self.assert_intact(green)
+
+    def test_an_import_warns_of_a_restore_path_that_only_the_daemon_knows(self):
+        start = self.checkpoint(f"{self.deep}/{JOB_A}", 3)
+        self.kubernetes.add("green", JOB_B, GRAPH, flink_format.job_graph("green", claims=self.uri(start)), "0" * 12)
+        self.assertIn("no note was left", self.prepare("import", "--from", "kubernetes", "--to", "holdfast", "--cluster-id", "green", "--move").output)
 
 
 class UnexplainedHaFiles(Evidence):
