@@ -27,6 +27,7 @@ static enum hf_status add_to_sums(void *arg, const struct hf_gc_plan_entry *entr
 {
     struct hf_gc_history *run = arg;
 
+    run->has_metadata |= entry->is_file && hf_gc_is_metadata(entry->path);
     run->files += entry->is_file;
     run->bytes += entry->is_file ? entry->size : 0;
     return HF_OK;
@@ -139,7 +140,6 @@ struct walk {
     bool is_purge;
     /* An undo restores `_metadata` files in a second pass, so that no incomplete checkpoint appears. */
     bool is_second_pass;
-    bool has_marked_restoring;
     struct hf_gc_batch *batch;
     /* Files whose place is yet to be looked up. */
     struct hf_gc_batched *unlocated;
@@ -282,12 +282,6 @@ static enum hf_status on_entry(void *arg, const struct hf_gc_plan_entry *entry)
     if (entry->root > 0 && root[0] == '\0') {
         w->unreachable++;
         return HF_OK;
-    }
-    if (w->is_second_pass && w->mode == HF_GC_PERFORM && !w->has_marked_restoring) {
-        w->has_marked_restoring = true;
-        const enum hf_status marked = hf_gc_plan_mark_restoring(w->store, w->run.id, w->err);
-        if (marked != HF_OK)
-            return marked;
     }
     enum hf_status status =
         hf_gc_store_trash(root, w->run.head.inside, w->run.id, entry->path, from, w->err);
@@ -541,6 +535,8 @@ enum hf_status hf_gc_history_undo(struct hf_gc_store *store, struct hf_files_by_
         status = hf_nested_directories_lock(&nested, store, id, err);
     if (status == HF_OK && mode == HF_GC_PERFORM)
         status = check_owners(&w, top);
+    if (status == HF_OK && mode == HF_GC_PERFORM && w.run.has_metadata)
+        status = hf_gc_plan_mark_restoring(store, id, err);
     hf_lockouts_set_notes(&notes);
     if (status == HF_OK)
         status = walk_pass(&w);

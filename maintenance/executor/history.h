@@ -14,6 +14,8 @@ struct hf_gc_history {
     struct hf_gc_plan_state marks;
     /* "interrupted", "done", "undone", "purging" or "purged". */
     const char *state;
+    /* Only with HF_GC_SUMS. */
+    bool has_metadata;
     uint64_t files;
     uint64_t bytes;
 };

@@ -393,6 +393,8 @@ static enum hf_status on_mark(void *arg, const struct hf_gc_entry *entry)
 
     *marks->has_plan |= strcmp(entry->path, "plan") == 0;
     state->done |= strcmp(entry->path, "done") == 0;
+    if (strcmp(entry->path, "undone") == 0 && state->undone_ms < entry->modified_ms)
+        state->undone_ms = entry->modified_ms;
     state->metadata_done |= strcmp(entry->path, "metadata-done") == 0;
     state->metadata_skipped |= strcmp(entry->path, "metadata-skipped") == 0;
     state->restoring |= strcmp(entry->path, "restoring") == 0;
@@ -466,12 +468,12 @@ enum hf_status hf_gc_plan_mark_restoring(const struct hf_gc_store *store, const 
     enum hf_status status = hf_gc_plan_state(store, id, false, &state, err);
     if (status == HF_OK && !state.undone)
         status = hf_gc_plan_set_mark(store, id, &state, "restoring", "", err);
-    return status == HF_OK
+    return status == HF_OK || state.restoring
                ? HF_OK
-               : hf_error_wrap(
-                     err, status,
-                     "a checkpoint stays in the trash, because its restoration cannot be "
-                     "recorded. Make the plan's directory writable, and repeat the command");
+               : hf_error_wrap(err, status,
+                               "a checkpoint stays in the trash, because its restoration cannot be "
+                               "recorded. Make the plan's directory writable, or free space "
+                               "without purging this run, and repeat the command");
 }
 
 const char *hf_gc_plan_job_key(const char *metadata, char out[HF_GC_JOB_KEY_SIZE])

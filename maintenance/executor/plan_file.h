@@ -97,6 +97,7 @@ struct hf_gc_plan_state {
     bool purged;
     /* When the plan or a mark other than `restoring` was last written. */
     uint64_t changed_ms;
+    uint64_t undone_ms;
 };
 /* HF_OK also if there is no such plan. local_only: makes no request to remote storage. */
 HF_MUST_USE enum hf_status hf_gc_plan_state(const struct hf_gc_store *store, const char *id,

@@ -73,6 +73,7 @@ static enum hf_status move_next(struct hf_files_by_uri *places, const json_t *en
                                 struct hf_error *err)
 {
     const char *directory = hf_json_text(json_array_get(entries, *at), "directory");
+    const size_t first = *at;
     struct moving m = {.entries = entries, .store.lock = -1};
     struct hf_gc_batch *batch = NULL;
 
@@ -87,9 +88,9 @@ static enum hf_status move_next(struct hf_files_by_uri *places, const json_t *en
         const json_t *entry = json_array_get(entries, *at);
         if (hf_gc_is_metadata(hf_json_text(entry, "path")))
             status = hf_gc_plan_mark_restoring(&m.store, hf_json_text(entry, "run"), err);
-        if (status == HF_OK)
-            status = add(places, batch, entry, *at, err);
     }
+    for (size_t i = first; status == HF_OK && i < *at; i++)
+        status = add(places, batch, json_array_get(entries, i), i, err);
     if (status == HF_OK)
         status = hf_gc_batch_flush(batch, err);
     hf_gc_batch_free(batch);

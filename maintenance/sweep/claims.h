@@ -5,6 +5,7 @@
 #ifndef HF_MAINTENANCE_SWEEP_CLAIMS_H
 #define HF_MAINTENANCE_SWEEP_CLAIMS_H
 
+#include "gc/sweep/checkpoints.h"
 #include "gc/sweep/refs.h"
 #include "gc/sweep/sweep.h"
 #include "maintenance/executor/work_dir.h"
@@ -43,7 +44,7 @@ struct hf_removals {
     json_t *checkpoint_times; /* and then by the path of the checkpoint */
     /* Private: planned removals that may not have happened, by job, run ID and path of the `_metadata`. */
     json_t *unconfirmed;
-    /* Private: the jobs of which an undo has restored a checkpoint. */
+    /* Private: the times of the checkpoints that an undo has restored, by job, name and run ID. */
     json_t *restored_jobs;
     /* Read-only: the IDs of unfinished runs, and the files that each is to remove with their checkpoints. */
     json_t *unfinished;
@@ -62,6 +63,10 @@ uint64_t hf_removals_checkpoint_ms(const struct hf_removals *removals, struct hf
  * else its own. Only the plans that hf_removals_find has read count. */
 uint64_t hf_removals_original_ms(const struct hf_removals *removals, const char *job_path,
                                  const struct hf_gc_entry *entry);
+/* The same for a checkpoint. A later one with the same name keeps its time. */
+uint64_t hf_removals_original_checkpoint_ms(const struct hf_removals *removals,
+                                            const char *job_path,
+                                            const struct hf_gc_checkpoint *checkpoint);
 /* An unfinished run has removed the checkpoints first, which explained its other files. May be false
  * until hf_removals_find has been called for the job. */
 bool hf_removals_is_planned(const struct hf_removals *removals, const char *job_path,

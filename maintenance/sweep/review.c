@@ -363,6 +363,7 @@ static enum hf_gc_reason review_on_storage(struct hf_gc_target *target, size_t r
     }
     reason = hf_storage_review_file(&review, root, entry, reason, out_need);
     needs->claims = review.claims;
+    needs->restored_ms = review.restored_ms;
     hf_removals_release(&removals);
     if (out_need->kind == HF_NEED_UNKNOWN &&
         hf_stored_roots_corrupt_neighbour(needs->stored, target->uri) != NULL)

@@ -189,3 +189,20 @@ class UnfinishedRuns(Evidence):
             self.clock.advance(wall=40 * DAY)
             self.prepare(*self.retention())
             self.assert_deleted(shared)
+
+    def test_a_claim_after_an_undo_of_an_older_version_in_a_bucket_keeps_its_files(self):
+        for claimed, undos in (1, 1), (2, 1), (2, 2), (None, 1):
+            self.sandbox.reset({}, in_bucket=True)
+            lenders = [self.ended(number=number) for number in (1, 2, 3)]
+            for _ in range(undos):
+                run = self.undo_id(self.retain(self.deep, "--no-ha"))
+                self.prepare("undo", run, "--folder", self.uri(self.deep))
+                shutil.rmtree(f"{self.deep}/.holdfast/restored")
+            if claimed is not None:
+                shutil.rmtree(lenders[claimed][0])
+            self.sweep(self.deep)
+            self.retain(self.deep, "--no-ha")
+            if claimed is None:
+                self.assert_deleted(*(shared for _, shared in lenders))
+            else:
+                self.assert_exist(lenders[claimed][1])

@@ -439,7 +439,7 @@ class Users(Tree):
             command = ("undo", run, "--yes") if uses_undo else ("recover", JOB_A, "--storage", self.cp1, "--yes")
             os.chmod(plan, 0o555)
             self.assertIn("writable", self.run_as(FLINK, *command, code=8).output)
-            self.assertFalse(os.path.exists(f"{checkpoint}/_metadata"))
+            self.assertFalse(os.path.exists(checkpoint))
             os.chmod(plan, 0o755)
             self.run_as(FLINK, *command)
             self.assert_intact(checkpoint)
