@@ -173,14 +173,16 @@ static enum hf_status on_entry(void *arg, const struct hf_gc_plan_entry *entry)
                                                               : HF_OK;
 }
 
-static void add_restored(const struct reading *r, const char *checkpoint, uint64_t written_ms)
+static void add_restored(const struct reading *r, const char *checkpoint,
+                         const struct hf_gc_plan_entry *metadata)
 {
     char job_path[HF_GC_FILES_PATH_MAX];
 
     hf_location_parent(checkpoint, job_path);
     json_t *job = member_of(r->removals->restored_jobs, job_path);
     json_t *undo = member_of(member_of(job, hf_location_name(checkpoint)), r->run->id);
-    raise_time(undo, "written_ms", written_ms);
+    json_object_set_new(undo, "size", json_integer((json_int_t)metadata->size));
+    raise_time(undo, "written_ms", metadata->modified_ms);
     raise_time(undo, "undone_ms", r->run->marks.undone_ms);
 }
 
@@ -195,7 +197,7 @@ static enum hf_status on_restored_entry(void *arg, const struct hf_gc_plan_entry
         return HF_OK;
     if (hf_gc_is_metadata(entry->path)) {
         hf_location_parent(path, path);
-        add_restored(r, path, entry->modified_ms);
+        add_restored(r, path, entry);
         return HF_OK;
     }
     if (!r->store->files->ops->flat || !hf_gc_is_uuid(HF_BYTES_OF_STRING(hf_location_name(path))))
@@ -359,13 +361,14 @@ uint64_t hf_removals_original_ms(const struct hf_removals *removals, const char 
 }
 
 /* A run may have deleted a checkpoint that an earlier undo had restored. */
-static uint64_t time_before(json_t *undos, uint64_t ms)
+static uint64_t time_before(json_t *undos, uint64_t size, uint64_t ms)
 {
     for (void *at = json_object_iter(undos); at != NULL;) {
         const json_t *undo = json_object_iter_value(at);
         const uint64_t written_ms = time_of(undo, "written_ms");
         at = json_object_iter_next(undos, at);
-        if (written_ms != 0 && written_ms < ms && ms <= time_of(undo, "undone_ms")) {
+        if (written_ms != 0 && written_ms < ms && ms <= time_of(undo, "undone_ms") &&
+            (uint64_t)hf_json_int(undo, "size") == size) {
             ms = written_ms;
             at = json_object_iter(undos);
         }
@@ -381,7 +384,7 @@ uint64_t hf_removals_original_checkpoint_ms(const struct hf_removals *removals,
 
     snprintf(name, sizeof name, "chk-%" PRIu64, checkpoint->id);
     return time_before(json_object_get(json_object_get(removals->restored_jobs, job_path), name),
-                       checkpoint->modified_ms);
+                       checkpoint->size, checkpoint->modified_ms);
 }
 
 bool hf_removals_is_planned(const struct hf_removals *removals, const char *job_path,
