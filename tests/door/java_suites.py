@@ -85,6 +85,8 @@ _REASONS = {
         "TestPersistentWatcher.testConnectionLostRecursive()",
         # The client can replace the expired session before the next request, on ZooKeeper too.
         "TestRetryLoop.testRetryForeverWithSessionFailed()",
+        # Releases the lock when the other thread's timeout is about to end, so that thread can acquire it, on ZooKeeper too.
+        "TestInterProcessMutex.testReentrant2Threads()",
         "TestSharedCount.testMultiClients()",  # Curator reads the value once more when it hears that it is connected
         "TestInterProcessMutex.testReentrantSingleLock()"),  # gives its lock back before it takes its mark away
     "does not fit the released jars of Curator, Mockito or Java, before it asks a server: so it is on ZooKeeper": (
