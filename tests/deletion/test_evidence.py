@@ -414,7 +414,7 @@ class Notes(Evidence):
     def test_an_import_warns_of_a_restore_path_that_only_the_daemon_knows(self):
         start = self.checkpoint(f"{self.deep}/{JOB_A}", 3)
         self.kubernetes.add("green", JOB_B, GRAPH, flink_format.job_graph("green", claims=self.uri(start)), "0" * 12)
-        self.assertIn("no note was left", self.prepare("import", "--from", "kubernetes", "--to", "holdfast", "--cluster-id", "green", "--move").output)
+        self.assertIn(messages.NO_NOTE, self.prepare("import", "--from", "kubernetes", "--to", "holdfast", "--cluster-id", "green", "--move").output)
 
 
 class UnexplainedHaFiles(Evidence):

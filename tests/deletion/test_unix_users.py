@@ -13,6 +13,7 @@ from tests.deletion import programs
 from tests.deletion.clock import DAY
 from tests.deletion.programs import Fault, Result
 from tests.deletion.scenario import JOB_A, JOB_B, PluginJob, Scenario
+from tests.lib import messages
 from tests.lib.failure import require
 
 #: None of them needs an entry in /etc/passwd. All are in the group SHARED.
@@ -418,7 +419,7 @@ class Users(Tree):
             os.chown(far, owner, SHARED)
             os.chmod(far, mode)
             result = self.run_as(user, "import", "--from", "kubernetes", "--kubeconfig", self.sandbox.kubeconfig, "--to", "holdfast", "--cluster-id", "orders", "--yes")
-            self.assertEqual((bool(glob.glob(f"{far}/.holdfast/borrowers/*")), "no note was left" in result.output), (has_note, not has_note))
+            self.assertEqual((bool(glob.glob(f"{far}/.holdfast/borrowers/*")), messages.NO_NOTE in result.output), (has_note, not has_note))
 
     def test_a_move_without_a_note_completes_and_is_reported(self):
         far = f"{self.storage.root}/teams/b/checkpoints"
