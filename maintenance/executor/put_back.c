@@ -68,12 +68,11 @@ static enum hf_status add(struct hf_files_by_uri *places, struct hf_gc_batch *ba
     return status == HF_OK ? hf_gc_batch_add(batch, &item, err) : status;
 }
 
-/* Moves the entries from *at on that are in the same `.holdfast`. */
-static enum hf_status move_next(struct hf_files_by_uri *places, const json_t *entries, size_t *at,
-                                struct hf_error *err)
+/* Marks the runs of the entries from *at on that are in the same `.holdfast`, or moves those entries. */
+static enum hf_status take_next(struct hf_files_by_uri *places, const json_t *entries, bool moves,
+                                size_t *at, struct hf_error *err)
 {
     const char *directory = hf_json_text(json_array_get(entries, *at), "directory");
-    const size_t first = *at;
     struct moving m = {.entries = entries, .store.lock = -1};
     struct hf_gc_batch *batch = NULL;
 
@@ -86,11 +85,11 @@ static enum hf_status move_next(struct hf_files_by_uri *places, const json_t *en
            strcmp(hf_json_text(json_array_get(entries, *at), "directory"), directory) == 0;
          ++*at) {
         const json_t *entry = json_array_get(entries, *at);
-        if (hf_gc_is_metadata(hf_json_text(entry, "path")))
+        if (moves)
+            status = add(places, batch, entry, *at, err);
+        else if (hf_gc_is_metadata(hf_json_text(entry, "path")))
             status = hf_gc_plan_mark_restoring(&m.store, hf_json_text(entry, "run"), err);
     }
-    for (size_t i = first; status == HF_OK && i < *at; i++)
-        status = add(places, batch, json_array_get(entries, i), i, err);
     if (status == HF_OK)
         status = hf_gc_batch_flush(batch, err);
     hf_gc_batch_free(batch);
@@ -103,7 +102,10 @@ enum hf_status hf_executor_put_back(struct hf_files_by_uri *places, const json_t
 {
     enum hf_status status = HF_OK;
 
-    for (size_t at = 0; status == HF_OK && at < json_array_size(entries);)
-        status = move_next(places, entries, &at, err);
+    /* No file is moved unless each `.holdfast` can be locked and marked. */
+    for (int moves = 0; moves < 2; moves++) {
+        for (size_t at = 0; status == HF_OK && at < json_array_size(entries);)
+            status = take_next(places, entries, moves, &at, err);
+    }
     return status;
 }
