@@ -252,12 +252,11 @@ static enum hf_status trash_purge(struct survey_task *task, struct hf_gc_store *
 
     task->outcome.purged = purge.files;
     if (status == HF_OK && purge.needed.count == 0 && purge.unknown.count > 0)
-        return hf_error_set(
-            err, HF_UNAVAILABLE,
-            "not checked: the trash of run %s is kept, because a checkpoint that "
-            "may reference its files cannot be read. `holdfast gc purge %s --folder "
-            "%.200s --holdfast --dry-run` shows the cause",
-            purge.unknown.id, purge.unknown.id, task->survey->uri);
+        return hf_error_set(err, HF_UNAVAILABLE,
+                            "not checked: the trash of run %s is kept, because a job "
+                            "may need its files. `holdfast gc purge %s --folder "
+                            "%.200s --holdfast --dry-run` shows the cause",
+                            purge.unknown.id, purge.unknown.id, task->survey->uri);
     if (status != HF_OK || purge.needed.count == 0)
         return status;
     return hf_error_set(err, HF_CONFLICT,

@@ -6,6 +6,7 @@
 #include "base/memory.h"
 #include "base/mutant.h"
 #include "maintenance/executor/batch.h"
+#include "maintenance/executor/missed_claims.h"
 #include "maintenance/executor/nested_directories.h"
 #include "maintenance/executor/trash_directories.h"
 #include "maintenance/storage/concurrent.h"
@@ -700,7 +701,8 @@ static enum hf_status check_trash_not_needed(struct purging *p, struct walk *w)
                  hf_recheck_not_checked(p->is_shared_too_large ? &check.own : &p->shared));
     hf_concurrent_unlock(&p->checking);
     hf_recheck_release(&check.own);
-    return status;
+    return status == HF_OK ? hf_missed_claims_check(p->store, &w->run, &p->purge->unknown, w->err)
+                           : status;
 }
 
 /* An interrupted purge is always completed, although its mark has made the plan look new. */
