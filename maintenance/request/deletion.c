@@ -4,9 +4,9 @@
 #include "base/mutant.h"
 #include "base/text.h"
 #include "loop/clock.h"
+#include "maintenance/executor/original_times.h"
 #include "maintenance/request/request.h"
 #include "maintenance/roots/locations.h"
-#include "maintenance/storage/restored_times.h"
 #include "maintenance/sweep/target_roots.h"
 #include "maintenance/verify/selection.h"
 
@@ -126,8 +126,10 @@ static enum hf_status look(const struct hf_deletion_request *request, uint64_t *
     *out_written_ms = own != NULL ? own->modified_ms : 0;
     request->target->removes_last = own != NULL && there.count == 1;
     if (status == HF_OK)
-        status = hf_restored_times_apply(request->target->sweep.files, request->target->roots[0],
-                                         &there, err);
+        status = hf_original_times_apply(
+            (struct hf_original_times){.notes.files = request->target->sweep.files,
+                                       .store = &request->target->store},
+            request->target->roots[0], &there, err);
     *out_is_newest = may_be_newest(&there, request->job, request->id);
     if (status == HF_OK && own == NULL)
         status = request->target->sweep.files->ops->stat(request->target->sweep.files,

@@ -3,7 +3,7 @@
 #include "base/memory.h"
 #include "base/mutant.h"
 #include "gc/sweep/job_results.h"
-#include "maintenance/executor/history.h"
+#include "maintenance/executor/plan_file.h"
 #include "maintenance/storage/concurrent.h"
 #include "maintenance/verify/verifier.h"
 
@@ -51,86 +51,18 @@ static bool is_ended_job(const struct hf_survey_directory *directory)
            (directory->state == HF_SURVEY_ENDED || HF_MUTANT(retention_counts_listed_jobs));
 }
 
-/* ---------------------------------------------------------------------------- undone runs */
+/* ---------------------------------------------------------------------------- the newest */
 
-/* Version 0.7.0 and earlier left no notes of the checkpoints that they restored in a bucket
- * (maintenance/storage/restored_times.h). Only the plan has their original times. */
-struct restored {
-    struct hf_gc_store store;
-    json_t *times; /* by the path of the `_metadata` */
-    /* When the plan that is being read was last changed. */
-    uint64_t changed_ms;
-    struct hf_error *err;
-};
-
-static enum hf_status on_restored_file(void *arg, const struct hf_gc_plan_entry *entry)
+static uint64_t newest_checkpoint_ms(const struct hf_survey_directory *directory)
 {
-    const struct restored *r = arg;
-    const json_t *known = json_object_get(r->times, entry->path);
-
-    if (!entry->is_file || !hf_gc_is_metadata(entry->path))
-        return HF_OK;
-    json_int_t written_ms = (json_int_t)entry->modified_ms;
-    json_int_t changed_ms = (json_int_t)r->changed_ms;
-    if (known != NULL && json_integer_value(json_array_get(known, 0)) < written_ms)
-        written_ms = json_integer_value(json_array_get(known, 0));
-    if (json_integer_value(json_array_get(known, 1)) > changed_ms)
-        changed_ms = json_integer_value(json_array_get(known, 1));
-    if (json_object_set_new(r->times, entry->path, json_pack("[I, I]", written_ms, changed_ms)) !=
-        0)
-        return hf_error_set(r->err, HF_NO_MEMORY, "out of memory");
-    return HF_OK;
-}
-
-static enum hf_status on_run(void *arg, const struct hf_gc_history *run)
-{
-    struct restored *r = arg;
-    struct hf_gc_plan_head head;
-
-    if (!run->head.is_tree || !run->marks.undone || HF_MUTANT(retention_trusts_restored_times))
-        return HF_OK;
-    r->changed_ms = run->marks.changed_ms;
-    return hf_gc_plan_read(&r->store, run->id, &head, on_restored_file, r, r->err);
-}
-
-static enum hf_status read_restored(const struct hf_survey *survey, json_t *times,
-                                    struct hf_error *err)
-{
-    struct restored r = {.times = times, .err = err};
-    char inside[HF_GC_FILES_PATH_MAX];
-
-    enum hf_status status = hf_gc_path(inside, err, "%s/x", survey->path);
-    if (status != HF_OK || !survey->files->ops->flat)
-        return status;
-    hf_gc_store_attach(&r.store, survey->files, inside);
-    return hf_gc_history_list(&r.store, HF_GC_HEADS, on_run, &r, err);
-}
-
-static uint64_t newest_checkpoint_ms(const struct hf_survey_directory *directory,
-                                     const json_t *restored)
-{
-    char path[HF_GC_FILES_PATH_MAX];
     uint64_t newest_ms = 0;
 
     for (size_t i = 0; i < directory->checkpoint_count; i++) {
-        const struct hf_survey_checkpoint *checkpoint = &directory->checkpoints[i];
-        uint64_t written_ms = checkpoint->written_ms;
-        if (directory->kind == HF_SURVEY_SAVEPOINT)
-            snprintf(path, sizeof path, "%s/_metadata", directory->path);
-        else
-            snprintf(path, sizeof path, "%s/chk-%" PRIu64 "/_metadata", directory->path,
-                     checkpoint->id);
-        const json_t *times = json_object_get(restored, path);
-        if (times != NULL && written_ms == checkpoint->modified_ms &&
-            written_ms <= (uint64_t)json_integer_value(json_array_get(times, 1)))
-            written_ms = (uint64_t)json_integer_value(json_array_get(times, 0));
-        if (written_ms > newest_ms)
-            newest_ms = written_ms;
+        if (directory->checkpoints[i].written_ms > newest_ms)
+            newest_ms = directory->checkpoints[i].written_ms;
     }
     return newest_ms;
 }
-
-/* ---------------------------------------------------------------------------- the newest */
 
 struct candidate {
     struct hf_survey_directory *directory;
@@ -230,19 +162,15 @@ static enum hf_status keep_in_group(void *arg, size_t first, struct hf_error *er
 static enum hf_status keep_newest(struct hf_survey *survey, uint64_t keep, struct hf_error *err)
 {
     hf_auto_free struct candidate *all = hf_calloc(survey->count + 1, sizeof *all);
-    json_auto_t *restored = json_object();
     size_t count = 0;
 
-    if (all == NULL || restored == NULL)
+    if (all == NULL)
         return hf_error_set(err, HF_NO_MEMORY, "out of memory");
-    enum hf_status status = read_restored(survey, restored, err);
-    if (status != HF_OK)
-        return status;
     for (size_t i = 0; i < survey->count; i++) {
         struct hf_survey_directory *directory = survey->directories[i];
         if (directory->checkpoint_count > 0 && !has_copy(directory) &&
             (is_ended_job(directory) || is_flinks_savepoint(directory)))
-            all[count++] = (struct candidate){directory, newest_checkpoint_ms(directory, restored)};
+            all[count++] = (struct candidate){directory, newest_checkpoint_ms(directory)};
     }
     qsort(all, count, sizeof *all, by_group_newest_first);
     return hf_concurrent_each(count, keep_in_group, &(struct keeping){survey, keep, all, count},

@@ -22,6 +22,7 @@
 #include "maintenance/storage/object_files.h"
 #include "maintenance/storage/restored_times.h"
 
+#include <jansson.h>
 #include <stdio.h>
 #include <string.h>
 #include <uv.h>
@@ -848,6 +849,7 @@ void hf_files_object_close(struct hf_gc_files *files)
     struct hf_object_files *of = HF_CONTAINER_OF(files, struct hf_object_files, files);
 
     hf_blob_loop_close(&of->loop, of->blob);
+    json_decref(of->cache);
     hf_free(of);
 }
 
@@ -871,6 +873,17 @@ static const struct hf_object_files *remote_of(struct hf_gc_files *files)
     return files->ops->list == hf_object_files_list
                ? HF_CONTAINER_OF(files, struct hf_object_files, files)
                : NULL;
+}
+
+json_t *hf_files_object_cache(struct hf_gc_files *files)
+{
+    struct hf_object_files *of = HF_CONTAINER_OF(files, struct hf_object_files, files);
+
+    if (remote_of(files) == NULL)
+        return json_object();
+    if (of->cache == NULL)
+        of->cache = json_object();
+    return json_incref(of->cache);
 }
 
 bool hf_files_object_is_silent(struct hf_gc_files *files)

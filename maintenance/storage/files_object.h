@@ -48,6 +48,10 @@ struct hf_files_retention {
 /* Versioning shows only in the response to a write, so call this after the deletion. */
 struct hf_files_retention hf_files_object_retention(struct hf_gc_files *files);
 
+/* A new reference to a JSON object for what callers have read. A remote storage keeps it until the
+ * storage is closed. NULL: no memory. */
+struct json_t *hf_files_object_cache(struct hf_gc_files *files);
+
 /* Whether many requests in a row have just timed out. False for a mounted file system. */
 bool hf_files_object_is_silent(struct hf_gc_files *files);
 

@@ -27,6 +27,7 @@ struct hf_object_files {
     bool refuses_copy_across;
     /* The server has refused to change an owner. */
     bool is_no_superuser;
+    struct json_t *cache;
 };
 
 /* Initially zero, and reusable after hf_object_request_wait. Release `req` after the last use. */

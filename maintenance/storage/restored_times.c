@@ -129,9 +129,11 @@ static enum hf_status notes_list(struct hf_restored_times *times, const char *di
         return hf_error_set(err, status, "%s", why.text);
     if (status != HF_OK && status != HF_NOT_FOUND)
         hf_error_set(&times->denied, HF_UNAVAILABLE,
-                     "the order of the checkpoints is unknown, because an undo may have changed "
-                     "their times. Permit listing %.200s: %.150s",
-                     directory + 1, why.text);
+                     HF_ORDER_IS_UNKNOWN ". Permit listing %.200s: %.150s", directory + 1,
+                     why.text);
+    /* A concurrent task may be using the result of its own listing. */
+    if (json_object_get(times->listings, directory) != NULL)
+        return HF_OK;
     if (times->listings == NULL)
         times->listings = json_object();
     return json_object_set_nocheck(times->listings, directory, notes) == 0
@@ -145,8 +147,6 @@ enum hf_status hf_restored_times_get(struct hf_restored_times *times, const char
     char directory[HF_GC_FILES_PATH_MAX];
     const char *name;
 
-    if (!times->files->ops->flat || checkpoint[0] != '/')
-        return HF_OK;
     enum hf_status status = note_locate(checkpoint, directory, &name, err);
     if (status == HF_OK && json_object_get(times->listings, directory) == NULL)
         status = notes_list(times, directory, err);
@@ -155,24 +155,6 @@ enum hf_status hf_restored_times_get(struct hf_restored_times *times, const char
     const json_t *notes = json_object_get(json_object_get(times->listings, directory), name);
     *ms = original_time(notes, *ms);
     return notes != NULL ? apply_unfinished(times->files, checkpoint, notes, ms, err) : HF_OK;
-}
-
-enum hf_status hf_restored_times_apply(struct hf_gc_files *files, const char *job,
-                                       struct hf_gc_checkpoints *checkpoints, struct hf_error *err)
-{
-    struct hf_restored_times times = {.files = files};
-    char path[HF_GC_FILES_PATH_MAX];
-    enum hf_status status = HF_OK;
-
-    for (size_t i = 0; status == HF_OK && checkpoints->count > 1 && i < checkpoints->count; i++) {
-        status = hf_gc_path(path, err, "%s/chk-%" PRIu64, job, checkpoints->list[i].id);
-        if (status == HF_OK)
-            status = hf_restored_times_get(&times, path, &checkpoints->list[i].modified_ms, err);
-    }
-    hf_restored_times_release(&times);
-    return status == HF_OK && times.denied.status != HF_OK
-               ? hf_error_set(err, times.denied.status, "%s", times.denied.text)
-               : status;
 }
 
 static enum hf_status note_create(struct hf_gc_files *files, const char *metadata, const char *key,

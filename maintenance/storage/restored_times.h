@@ -1,11 +1,9 @@
-/* maintenance/storage/restored_times.h: when a checkpoint in a bucket was written, if an undo has
- * restored it since. A bucket gives each copy a new time, with which a checkpoint of an earlier run would
- * count as the newest (gc/newest.h).
+/* maintenance/storage/restored_times.h: the notes of an undo about the times of the checkpoints that it
+ * restores in a bucket. Read them through maintenance/executor/original_times.h.
  *
  * The undo leaves an empty object in `.holdfast/restored`, whose name has both times of the `_metadata`
  * (docs/internals/storage-format.md). It applies only while the `_metadata` has the new time, so it never
- * dates a later checkpoint of the same name. Use the original time to order checkpoints, and never to
- * decide that a file is old enough to be deleted.
+ * dates a later checkpoint of the same name.
  *
  * The new time is known only after the copy. Before it, the undo therefore leaves a note with the digest
  * of the `_metadata`, which applies until the other note exists. */
@@ -18,6 +16,8 @@
 
 /* In the path of each note. */
 #define HF_RESTORED_TIMES "/.holdfast/restored"
+#define HF_ORDER_IS_UNKNOWN \
+    "the order of the checkpoints is unknown, because an undo may have changed their times"
 
 /* Set `files`, and zero the rest. The checkpoints of one directory share one listing. */
 struct hf_restored_times {
@@ -29,16 +29,11 @@ struct hf_restored_times {
 void hf_restored_times_release(struct hf_restored_times *times);
 
 /* `checkpoint` is the path of a directory whose `_metadata` has the time *ms. Replaces that with the
- * original time if there is a note. Makes no request on a storage whose moves keep the times. Notes that
- * this user may not list count as absent, so check times->denied. */
+ * original time if there is a note. Notes that this user may not list
+ * count as absent, so check times->denied. */
 HF_MUST_USE enum hf_status hf_restored_times_get(struct hf_restored_times *times,
                                                  const char *checkpoint, uint64_t *ms,
                                                  struct hf_error *err);
-/* The same for the checkpoints in a job's directory, unless there are too few to have an order. Fails
- * if the notes may not be listed. */
-HF_MUST_USE enum hf_status hf_restored_times_apply(struct hf_gc_files *files, const char *job,
-                                                   struct hf_gc_checkpoints *checkpoints,
-                                                   struct hf_error *err);
 /* Call before the copy of the `_metadata` at `from`, which had the time `written_ms`, to `metadata`. */
 HF_MUST_USE enum hf_status hf_restored_times_announce(struct hf_gc_files *files, const char *from,
                                                       const char *metadata, uint64_t written_ms,

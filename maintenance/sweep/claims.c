@@ -3,10 +3,9 @@
 #include "backends/common/json_buf.h"
 #include "base/mutant.h"
 #include "maintenance/executor/history.h"
+#include "maintenance/executor/original_times.h"
 #include "maintenance/roots/locations.h"
-#include "maintenance/storage/restored_times.h"
 
-#include <inttypes.h>
 #include <string.h>
 
 bool hf_claim_is_recorded(const struct hf_root *root, const char *job_uri)
@@ -173,19 +172,6 @@ static enum hf_status on_entry(void *arg, const struct hf_gc_plan_entry *entry)
                                                               : HF_OK;
 }
 
-static void add_restored(const struct reading *r, const char *checkpoint,
-                         const struct hf_gc_plan_entry *metadata)
-{
-    char job_path[HF_GC_FILES_PATH_MAX];
-
-    hf_location_parent(checkpoint, job_path);
-    json_t *job = member_of(r->removals->restored_jobs, job_path);
-    json_t *undo = member_of(member_of(job, hf_location_name(checkpoint)), r->run->id);
-    json_object_set_new(undo, "size", json_integer((json_int_t)metadata->size));
-    raise_time(undo, "written_ms", metadata->modified_ms);
-    raise_time(undo, "undone_ms", r->run->marks.undone_ms);
-}
-
 /* Flink never uses the name of a shared file twice. */
 static enum hf_status on_restored_entry(void *arg, const struct hf_gc_plan_entry *entry)
 {
@@ -197,7 +183,8 @@ static enum hf_status on_restored_entry(void *arg, const struct hf_gc_plan_entry
         return HF_OK;
     if (hf_gc_is_metadata(entry->path)) {
         hf_location_parent(path, path);
-        add_restored(r, path, entry);
+        hf_location_parent(path, path);
+        json_object_set_new_nocheck(r->removals->restored_jobs, path, json_true());
         return HF_OK;
     }
     if (!r->store->files->ops->flat || !hf_gc_is_uuid(HF_BYTES_OF_STRING(hf_location_name(path))))
@@ -327,9 +314,12 @@ uint64_t hf_removals_find(struct hf_removals *removals, struct hf_gc_files *file
 
 /* The time in a plan may be that of an earlier undo. A time that cannot be checked releases no file. */
 uint64_t hf_removals_checkpoint_ms(const struct hf_removals *removals, struct hf_gc_files *files,
-                                   const char *job_path)
+                                   const struct hf_gc_store *store, const char *job_path)
 {
-    struct hf_restored_times times = {.files = files};
+    struct hf_original_times times = {.notes.files = files,
+                                      .store = store,
+                                      .may_have_plans = removals->may_have_plans,
+                                      .arg = removals->arg};
     struct hf_error ignored;
     const char *checkpoint;
     const json_t *planned;
@@ -338,13 +328,13 @@ uint64_t hf_removals_checkpoint_ms(const struct hf_removals *removals, struct hf
     json_object_foreach(json_object_get(removals->checkpoint_times, job_path), checkpoint, planned)
     {
         uint64_t ms = (uint64_t)json_integer_value(planned);
-        if (hf_restored_times_get(&times, checkpoint, &ms, &ignored) != HF_OK ||
-            times.denied.status != HF_OK)
+        if (hf_original_times_get(&times, checkpoint, &ms, &ignored) != HF_OK ||
+            times.notes.denied.status != HF_OK)
             break;
         if (latest_ms < ms)
             latest_ms = ms;
     }
-    hf_restored_times_release(&times);
+    hf_original_times_release(&times);
     return latest_ms;
 }
 
@@ -358,33 +348,6 @@ uint64_t hf_removals_original_ms(const struct hf_removals *removals, const char 
                             : 0;
 
     return ms != 0 ? ms : entry->modified_ms;
-}
-
-/* A run may have deleted a checkpoint that an earlier undo had restored. */
-static uint64_t time_before(json_t *undos, uint64_t size, uint64_t ms)
-{
-    for (void *at = json_object_iter(undos); at != NULL;) {
-        const json_t *undo = json_object_iter_value(at);
-        const uint64_t written_ms = time_of(undo, "written_ms");
-        at = json_object_iter_next(undos, at);
-        if (written_ms != 0 && written_ms < ms && ms <= time_of(undo, "undone_ms") &&
-            (uint64_t)hf_json_int(undo, "size") == size) {
-            ms = written_ms;
-            at = json_object_iter(undos);
-        }
-    }
-    return ms;
-}
-
-uint64_t hf_removals_original_checkpoint_ms(const struct hf_removals *removals,
-                                            const char *job_path,
-                                            const struct hf_gc_checkpoint *checkpoint)
-{
-    char name[32];
-
-    snprintf(name, sizeof name, "chk-%" PRIu64, checkpoint->id);
-    return time_before(json_object_get(json_object_get(removals->restored_jobs, job_path), name),
-                       checkpoint->size, checkpoint->modified_ms);
 }
 
 bool hf_removals_is_planned(const struct hf_removals *removals, const char *job_path,

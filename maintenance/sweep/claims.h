@@ -5,7 +5,6 @@
 #ifndef HF_MAINTENANCE_SWEEP_CLAIMS_H
 #define HF_MAINTENANCE_SWEEP_CLAIMS_H
 
-#include "gc/sweep/checkpoints.h"
 #include "gc/sweep/refs.h"
 #include "gc/sweep/sweep.h"
 #include "maintenance/executor/work_dir.h"
@@ -44,7 +43,7 @@ struct hf_removals {
     json_t *checkpoint_times; /* and then by the path of the checkpoint */
     /* Private: planned removals that may not have happened, by job, run ID and path of the `_metadata`. */
     json_t *unconfirmed;
-    /* Private: the times of the checkpoints that an undo has restored, by job, name and run ID. */
+    /* Private: the paths of the jobs in which an undo has restored a checkpoint. */
     json_t *restored_jobs;
     /* Read-only: the IDs of unfinished runs, and the files that each is to remove with their checkpoints. */
     json_t *unfinished;
@@ -58,15 +57,11 @@ uint64_t hf_removals_find(struct hf_removals *removals, struct hf_gc_files *file
                           struct hf_gc_store *store, const char *job_path);
 /* Its checkpoint_ms, after hf_removals_find. Takes a listing in a bucket. */
 uint64_t hf_removals_checkpoint_ms(const struct hf_removals *removals, struct hf_gc_files *files,
-                                   const char *job_path);
+                                   const struct hf_gc_store *store, const char *job_path);
 /* A bucket gives a restored file a new time. Returns the time that an undone run has recorded for it, or
  * else its own. Only the plans that hf_removals_find has read count. */
 uint64_t hf_removals_original_ms(const struct hf_removals *removals, const char *job_path,
                                  const struct hf_gc_entry *entry);
-/* The same for a checkpoint. A later one with the same name keeps its time. */
-uint64_t hf_removals_original_checkpoint_ms(const struct hf_removals *removals,
-                                            const char *job_path,
-                                            const struct hf_gc_checkpoint *checkpoint);
 /* An unfinished run has removed the checkpoints first, which explained its other files. May be false
  * until hf_removals_find has been called for the job. */
 bool hf_removals_is_planned(const struct hf_removals *removals, const char *job_path,

@@ -1,7 +1,7 @@
 #include "maintenance/sweep/order.h"
 
 #include "base/memory.h"
-#include "maintenance/storage/restored_times.h"
+#include "maintenance/executor/original_times.h"
 #include "maintenance/sweep/needs.h"
 #include "maintenance/verify/lineage.h"
 
@@ -36,9 +36,12 @@ enum hf_status hf_gc_target_newest(struct hf_gc_target *target,
 enum hf_status hf_gc_target_order(void *target, struct hf_gc_checkpoints *checkpoints,
                                   uint64_t *out_id, struct hf_error *err)
 {
-    const struct hf_gc_sweep *sweep = &((const struct hf_gc_target *)target)->sweep;
+    const struct hf_gc_target *own = target;
+    const struct hf_original_times times = {.notes.files = own->sweep.files,
+                                            .store = &own->store,
+                                            .skips_plans = own->sweep.listed_count > 0};
     const enum hf_status status =
-        hf_restored_times_apply(sweep->files, sweep->roots[0], checkpoints, err);
+        hf_original_times_apply(times, own->sweep.roots[0], checkpoints, err);
 
     return status == HF_OK ? hf_gc_target_newest(target, checkpoints, out_id, err) : status;
 }

@@ -5,9 +5,9 @@
 #include "base/text.h"
 #include "base/uri.h"
 #include "gc/sweep/linked_files.h"
+#include "maintenance/executor/original_times.h"
 #include "maintenance/roots/borrower_notes.h"
 #include "maintenance/roots/distant_loans.h"
-#include "maintenance/storage/restored_times.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -311,7 +311,9 @@ static void restore_times(const struct hf_gc_target *target)
 {
     struct hf_gc_needs *needs = target->needs;
     struct hf_error *err = &needs->search_error;
-    struct hf_restored_times times = {.files = target->sweep.files};
+    struct hf_original_times times = {.notes.files = target->sweep.files,
+                                      .store = &target->store,
+                                      .skips_plans = needs->idle_since_ms == 0};
     char path[HF_GC_FILES_PATH_MAX];
 
     while (err->status == HF_OK && needs->dated_count < needs->kept.count) {
@@ -319,13 +321,13 @@ static void restore_times(const struct hf_gc_target *target)
         const uint64_t listed_ms = one->modified_ms;
         err->status = hf_gc_path(path, err, "%s/chk-%" PRIu64, target->roots[0], one->id);
         if (err->status == HF_OK)
-            err->status = hf_restored_times_get(&times, path, &one->modified_ms, err);
+            err->status = hf_original_times_get(&times, path, &one->modified_ms, err);
         if (listed_ms != one->modified_ms && listed_ms > needs->restored_ms)
             needs->restored_ms = listed_ms;
     }
-    if (times.denied.status != HF_OK && needs->idle_since_ms != 0 && !needs->is_unclaimed)
-        *err = times.denied;
-    hf_restored_times_release(&times);
+    if (times.notes.denied.status != HF_OK && needs->idle_since_ms != 0 && !needs->is_unclaimed)
+        *err = times.notes.denied;
+    hf_original_times_release(&times);
 }
 
 static enum hf_gc_reason review_on_storage(struct hf_gc_target *target, size_t root,
@@ -363,7 +365,6 @@ static enum hf_gc_reason review_on_storage(struct hf_gc_target *target, size_t r
     }
     reason = hf_storage_review_file(&review, root, entry, reason, out_need);
     needs->claims = review.claims;
-    needs->restored_ms = review.restored_ms;
     hf_removals_release(&removals);
     if (out_need->kind == HF_NEED_UNKNOWN &&
         hf_stored_roots_corrupt_neighbour(needs->stored, target->uri) != NULL)

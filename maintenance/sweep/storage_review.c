@@ -137,25 +137,6 @@ static void raise_to(uint64_t *latest_ms, uint64_t ms)
         *latest_ms = ms;
 }
 
-/* An undo of version 0.7.0 or earlier has left no notes (maintenance/storage/restored_times.h). Its
- * checkpoints in a bucket would seem later than all files, which hides a claim. */
-static void date_checkpoints(struct hf_storage_review *review)
-{
-    if (!review->files->ops->flat || review->claims.dated_count == review->kept.count ||
-        is_active(review))
-        return;
-    review->claims.dated_count = review->kept.count;
-    (void)hf_removals_find(review->removals, review->files, review->store, review->directories[0]);
-    for (size_t i = 0; i < review->kept.count; i++) {
-        struct hf_gc_checkpoint *one = &review->kept.list[i];
-        const uint64_t written_ms =
-            hf_removals_original_checkpoint_ms(review->removals, review->directories[0], one);
-        if (written_ms != one->modified_ms)
-            raise_to(&review->restored_ms, one->modified_ms);
-        one->modified_ms = written_ms;
-    }
-}
-
 /* A job that uses the changelog may only have the same ID, so it is no claimant of the other files. The
  * job's own checkpoints explain the use of a file that is not later than they are. */
 static enum hf_status take_evidence(void *arg, size_t root, const struct hf_gc_entry *entry,
@@ -207,8 +188,8 @@ static const struct hf_claim_evidence *evidence_of(struct hf_storage_review *rev
         review->each_file(review->arg, take_evidence, review);
     }
     if (claims->unreferenced_ms > 0)
-        claims->removed.checkpoint_ms =
-            hf_removals_checkpoint_ms(review->removals, review->files, review->directories[0]);
+        claims->removed.checkpoint_ms = hf_removals_checkpoint_ms(
+            review->removals, review->files, review->store, review->directories[0]);
     claims->is_known = true;
     return claims;
 }
@@ -230,7 +211,6 @@ static bool may_be_claimed(struct hf_storage_review *review, size_t root,
         hf_stored_roots_has_lost_restore_path(review->stored, review->job, review->job_uri,
                                               &review->kept))
         return true;
-    date_checkpoints(review);
     if ((is_plain(entry) || !is_idle) &&
         !may_be_of_missing_checkpoint(review, entry->modified_ms) &&
         !is_of_missing_checkpoint(review, entry->modified_ms + 1))
@@ -267,7 +247,6 @@ bool hf_storage_review_finds_claim(struct hf_storage_review *review)
 {
     /* For most jobs the times alone show that there is no evidence, which saves a lookup per file. */
     review->claims = (struct hf_claim_evidence){.is_known = true};
-    date_checkpoints(review);
     review->each_file(review->arg, stop_at_trace, review);
     const struct hf_claim_evidence *claims = evidence_of(review);
     return claims->unreferenced_ms > claims->removed.checkpoint_ms;

@@ -48,8 +48,6 @@ struct hf_storage_review {
     /* Private, and zeroed at first. */
     struct hf_claim_evidence {
         bool is_known;
-        /* How many checkpoints were compared with undone plans, which updates `kept` and `restored_ms`. */
-        size_t dated_count;
         bool has_changelog_claimant;
         /* When the latest state file that a claimant uses was written. 0: none was found. */
         uint64_t claimed_ms;

@@ -1,6 +1,6 @@
 /* Sorts the entries of one listing into directories. The entries come in any order, so a directory
  * whose kind is not certain is resolved at the end. */
-#include "maintenance/storage/restored_times.h"
+#include "maintenance/executor/original_times.h"
 #include "maintenance/usage/survey_parts.h"
 
 #include "gc/sweep/job_results.h"
@@ -18,6 +18,9 @@ struct listing {
     size_t top;
     bool keeps_files;
     bool may_have_restored_times;
+    /* In a bucket: the paths of the listed directories that have a `.holdfast`. */
+    json_t *work_parents;
+    struct hf_original_times times;
     /* Consecutive entries are mostly in one directory. */
     struct hf_surveyed *last;
     size_t record_bytes;
@@ -191,6 +194,11 @@ static enum hf_status on_entry(void *arg, const struct hf_gc_entry *entry)
     path.size -= is_marker;
     l->may_have_restored_times |=
         strstr(entry->path, l->s->options->skips_state ? "/.holdfast" : HF_RESTORED_TIMES) != NULL;
+    const char *work = l->s->is.files->ops->flat ? strstr(entry->path, "/.holdfast") : NULL;
+    if (work != NULL &&
+        json_object_setn_new_nocheck(l->work_parents, entry->path, (size_t)(work - entry->path),
+                                     json_true()) != 0)
+        return hf_surveying_no_memory(&l->err);
     const struct hf_layout layout = hf_layout_of(path, l->top, is_directory);
     const size_t skip = l->top + (layout.size > l->top);
     enum hf_status status =
@@ -292,16 +300,15 @@ static int by_job(const void *a, const void *b)
                   (*(struct hf_surveyed *const *)b)->is.job);
 }
 
-/* The notes of the listed directory's own checkpoints are outside the listing. */
 static enum hf_status date_checkpoints(void *arg, size_t index, struct hf_error *err)
 {
-    const struct listing *l = arg;
+    struct listing *l = arg;
     struct hf_survey_directory *d = l->s->is.directories[index];
-    struct hf_restored_times restored = {.files = l->s->is.files};
+    const struct hf_error *denied = &l->times.notes.denied;
     char path[HF_GC_FILES_PATH_MAX];
     enum hf_status status = HF_OK;
 
-    if (d->checkpoint_count == 0 || (!l->may_have_restored_times && d->path[0] != '\0'))
+    if (d->checkpoint_count == 0)
         return HF_OK;
     const size_t size = strlen(hf_survey_path(&l->s->is, d, path));
     for (size_t i = 0; status == HF_OK && i < d->checkpoint_count; i++) {
@@ -309,13 +316,39 @@ static enum hf_status date_checkpoints(void *arg, size_t index, struct hf_error 
         path[size] = '\0';
         if (checkpoint->id != 0 || d->kind == HF_SURVEY_JOB)
             snprintf(path + size, sizeof path - size, "/chk-%" PRIu64, checkpoint->id);
-        status = hf_restored_times_get(&restored, path, &checkpoint->written_ms, err);
+        status = hf_original_times_get(&l->times, path, &checkpoint->written_ms, err);
     }
-    hf_restored_times_release(&restored);
-    return status == HF_OK && restored.denied.status != HF_OK &&
+    return status == HF_OK && denied->status != HF_OK &&
                    (d->checkpoint_count > 1 || l->s->is.count > 1)
-               ? hf_error_set(err, restored.denied.status, "%s", restored.denied.text)
+               ? hf_error_set(err, denied->status, "%s", denied->text)
                : status;
+}
+
+static bool may_have_plans(const void *arg, const char *directory)
+{
+    const struct listing *l = arg;
+
+    return strlen(directory) < l->top || json_object_get(l->work_parents, directory) != NULL;
+}
+
+static enum hf_status date_all(struct listing *l, struct hf_error *err)
+{
+    const struct hf_surveying *s = l->s;
+
+    l->times = (struct hf_original_times){.notes.files = s->is.files,
+                                          .store = s->options->store,
+                                          .has_no_notes = !l->may_have_restored_times,
+                                          .may_have_plans = may_have_plans,
+                                          .arg = l};
+    /* The notes of the listed directory's own checkpoints are outside the listing. */
+    for (size_t i = 0; i < s->is.count; i++) {
+        if (s->is.directories[i]->path[0] == '\0' && s->is.directories[i]->checkpoint_count > 0)
+            l->times.has_no_notes = false;
+    }
+    const enum hf_status status =
+        hf_gc_files_each(s->is.files, s->is.count, date_checkpoints, l, err);
+    hf_original_times_release(&l->times);
+    return status;
 }
 
 static enum hf_status rank_checkpoints(void *arg, size_t index, struct hf_error *err)
@@ -390,13 +423,17 @@ static void pair_namesakes(struct hf_surveying *s)
 
 enum hf_status hf_survey_list(struct hf_surveying *s, bool keeps_files, struct hf_error *err)
 {
-    struct listing l = {.s = s, .top = strlen(s->is.path), .keeps_files = keeps_files};
+    json_auto_t *work_parents = json_object();
+    struct listing l = {.s = s,
+                        .work_parents = work_parents,
+                        .top = strlen(s->is.path),
+                        .keeps_files = keeps_files};
 
     enum hf_status status = hf_survey_walk(s, s->is.path, true, on_entry, &l, err);
     if (status == HF_OK)
         status = drop_uncertain(&l);
     if (status == HF_OK && s->is.files->ops->flat)
-        status = hf_gc_files_each(s->is.files, s->is.count, date_checkpoints, &l, err);
+        status = date_all(&l, err);
     if (status != HF_OK)
         return l.err.status != HF_OK ? hf_error_set(err, status, "%s", l.err.text) : status;
     if (s->is.count > 0)

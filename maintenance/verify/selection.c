@@ -11,8 +11,8 @@
 #include "base/uri.h"
 #include "gc/newest.h"
 #include "loop/clock.h"
+#include "maintenance/executor/original_times.h"
 #include "maintenance/storage/mounts.h"
-#include "maintenance/storage/restored_times.h"
 #include "maintenance/verify/lineage.h"
 
 #include <stdlib.h>
@@ -56,7 +56,7 @@ struct listing {
     char path[HF_GC_FILES_PATH_MAX];
     json_t *found;
     size_t count;
-    struct hf_restored_times restored;
+    struct hf_original_times restored;
     struct hf_error failure;
 };
 
@@ -94,7 +94,7 @@ static enum hf_status on_metadata(void *arg, const struct hf_gc_entry *entry)
         hf_gc_path(path, &l->failure, "%.*s/%.*s", (int)hf_path_size(l->path, 0), l->path,
                    (int)name.size, entry->path);
     if (status == HF_OK)
-        status = hf_restored_times_get(&l->restored, path, &written_ms, &l->failure);
+        status = hf_original_times_get(&l->restored, path, &written_ms, &l->failure);
     return status == HF_OK ? found_add(l, name, written_ms) : status;
 }
 
@@ -128,13 +128,13 @@ enum hf_status hf_checkpoints_list(struct hf_files_by_uri *places, const char *d
         return status;
     l.path[hf_path_size(l.path, 1)] = '\0';
     const struct hf_gc_files_ops *ops = l.files->ops;
-    l.restored.files = l.files;
+    l.restored.notes.files = l.files;
     status = ops->list_within != NULL
                  ? ops->list_within(l.files, l.path, prefix, "_metadata", on_metadata, &l, err)
                  : ops->list(l.files, l.path, false, on_directory, &l, err);
-    hf_restored_times_release(&l.restored);
-    if (l.restored.denied.status != HF_OK)
-        *undated = l.restored.denied;
+    hf_original_times_release(&l.restored);
+    if (l.restored.notes.denied.status != HF_OK)
+        *undated = l.restored.notes.denied;
     if (l.failure.status != HF_OK)
         return hf_error_set(err, l.failure.status, "%s", l.failure.text);
     if (status != HF_NOT_FOUND)
@@ -493,16 +493,16 @@ static void add_directory(struct search *s)
 static void take_time(const struct search *s, json_t *candidate)
 {
     const char *uri = hf_json_text(candidate, "path");
-    struct hf_restored_times restored = {0};
+    struct hf_original_times restored = {0};
     char path[HF_GC_FILES_PATH_MAX];
     struct hf_gc_entry entry;
 
     if (hf_gc_path_in(path, NULL, uri, "_metadata") == HF_OK &&
         hf_files_by_uri_look(s->places, path, &entry, NULL) == HF_OK &&
-        hf_files_by_uri_find(s->places, uri, &restored.files, path, NULL) == HF_OK &&
-        hf_restored_times_get(&restored, path, &entry.modified_ms, NULL) == HF_OK)
+        hf_files_by_uri_find(s->places, uri, &restored.notes.files, path, NULL) == HF_OK &&
+        hf_original_times_get(&restored, path, &entry.modified_ms, NULL) == HF_OK)
         json_object_set_new(candidate, "written_ms", json_integer((json_int_t)entry.modified_ms));
-    hf_restored_times_release(&restored);
+    hf_original_times_release(&restored);
 }
 
 /* A candidate of unknown age may be the newest. */

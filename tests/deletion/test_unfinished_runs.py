@@ -1,10 +1,13 @@
 """A plan explains a missing checkpoint only if its run has removed that checkpoint."""
 import glob
+import json
 import os
+import re
 import shutil
 
 from tests.deletion.clock import DAY, HOUR
 from tests.deletion.programs import Fault
+from tests.deletion.sandbox import CRON
 from tests.deletion.scenario import JOB_A, JOB_B, PluginJob
 from tests.deletion.test_evidence import JOB_C, MONTH, Evidence
 from tests.lib.failure import require
@@ -206,3 +209,53 @@ class UnfinishedRuns(Evidence):
                 self.assert_deleted(*(shared for _, shared in lenders))
             else:
                 self.assert_exist(lenders[claimed][1])
+
+    def test_a_purge_keeps_the_files_of_a_checkpoint_that_an_older_run_did_not_find(self):
+        checkpoint, shared = self.ended()
+        run = self.undo_id(self.prepare(*self.retention()))
+        self.remove_new_marks()
+        shutil.rmtree(checkpoint.replace(self.deep, f"{self.deep}/.holdfast/trash/{run}"))
+        self.storage.write(f"{self.deep}/.holdfast/plans/{run}/done", json.dumps({"files": 1}).encode())
+        result = self.attempt("gc", "purge", "--folder", self.deep, "--older-than", "0s")
+        self.check(result.code == 8 and f"holdfast undo {run}" in result.output, "the run was not kept")
+        self.attempt("undo", run, "--folder", self.deep)
+        self.purge()
+        self.prepare(*self.retention())
+        self.assert_exist(shared)
+
+
+class OlderUndos(Evidence):
+    """Version 0.7.0 left no notes of the checkpoints that it restored in a bucket."""
+
+    def deleted(self, directory=None):
+        """Deletes chk-9 with a retention of the directory, or by its name. Returns the run's ID."""
+        self.sandbox.reset({}, in_bucket=True)
+        checkpoint = self.checkpoint(f"{self.deep}/{JOB_A}", 9)
+        self.clock.advance(wall=2 * DAY)
+        return self.undo_id(self.retain(directory, "--no-ha") if directory else self.attempt("checkpoints", "delete", self.uri(checkpoint), "--ended", user=CRON))
+
+    def later(self, number):
+        self.clock.advance(wall=DAY)
+        checkpoint = self.checkpoint(f"{self.deep}/{JOB_A}", number)
+        self.clock.advance(wall=DAY)
+        return checkpoint
+
+    def assert_is_newest(self, checkpoint):
+        for command in ("recover", JOB_A, "--storage", self.uri(self.deep)), ("checkpoints", "latest", "--job-folder", self.uri(f"{self.deep}/{JOB_A}")):
+            output = self.attempt(*command, user=CRON).output
+            self.check(re.findall(r"s3://\S*/chk-\d+", output)[:1] == [self.uri(checkpoint)], "another checkpoint is the newest")
+
+    def test_a_restored_checkpoint_of_an_earlier_run_is_not_the_newest(self):
+        for directory in None, self.deep, f"{self.storage.root}/teams":
+            run = self.deleted(directory)
+            newest = self.later(2)
+            self.prepare("undo", run, "--folder", self.uri(directory or self.deep))
+            shutil.rmtree(f"{self.deep}/.holdfast/restored")
+            self.assert_is_newest(newest)
+
+    def test_a_namesake_that_was_in_the_way_keeps_its_time(self):
+        run = self.deleted()
+        self.later(20)
+        newest = self.later(9)
+        self.storage.write(f"{self.deep}/.holdfast/plans/{run}/undone", b"")
+        self.assert_is_newest(newest)
