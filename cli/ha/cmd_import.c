@@ -6,6 +6,7 @@
  * the target with the source. After a kill, the same command continues with the same note and the
  * same archive, provided that the source has not changed. */
 #include "base/mutant.h"
+#include "cli/common/client.h"
 #include "cli/common/command.h"
 #include "cli/common/confirm.h"
 #include "cli/common/output.h"
@@ -192,8 +193,12 @@ static void note_loans(struct command *c)
 {
     struct hf_error why = {0};
     struct hf_error impossible = {0};
+    json_auto_t *daemon = NULL;
 
-    c->lacks_note = hf_import_note_loans(&c->target.import, &impossible, &why) != HF_OK;
+    if (c->target.place.kind == HF_HA_HOLDFAST)
+        (void)!hf_cli_get(c->target.cli, "/v1/status", &daemon, &(struct hf_error){0});
+    c->lacks_note = hf_import_note_loans(&c->target.import, hf_json_text(daemon, "store_id"),
+                                         &impossible, &why) != HF_OK;
     if (c->lacks_note || impossible.status != HF_OK)
         hf_cli_warn(
             "no note was left in a directory that the jobs reference: %s. Name the new HA "

@@ -184,8 +184,8 @@ void hf_import_verify_plan(struct hf_import *m);
 HF_MUST_USE enum hf_status hf_import_write_files(struct hf_import *m, struct hf_error *err);
 /* Call afterwards. Leaves a note in each directory that a job references from elsewhere. Returns the
  * first failure, and still writes the other notes. Sets `impossible` instead if a directory cannot be read
- * from here, or if there is no HA file that a note could lead to. */
-HF_MUST_USE enum hf_status hf_import_note_loans(const struct hf_import *m,
+ * from here or is in a mirror. `store_id` identifies a target on Holdfast, or is "". */
+HF_MUST_USE enum hf_status hf_import_note_loans(const struct hf_import *m, const char *store_id,
                                                 struct hf_error *impossible, struct hf_error *err);
 /* With is_return: creates the checkpoint objects that have been deleted since the export. */
 HF_MUST_USE enum hf_status hf_import_return_objects(struct hf_import *m, struct hf_error *err);

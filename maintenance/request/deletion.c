@@ -164,6 +164,8 @@ enum hf_status hf_deletion_prepare(const struct hf_deletion_request *request,
     *out_is_complete = written_ms != 0;
     if (status == HF_OK)
         status = request->load_evidence(request->arg, target->uri, evidence, err);
+    if (status == HF_OK && written_ms != 0 && evidence->stored != NULL)
+        status = hf_stored_roots_check_daemons(evidence->stored, uri, err);
     facts.registrations = evidence->registrations;
     facts.stored = evidence->stored;
     if (status == HF_OK)

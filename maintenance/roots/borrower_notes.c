@@ -12,10 +12,44 @@
 
 /* ---------------------------------------------------------------------------- loans */
 
+#define DAEMON "holdfast "
+
+const char *hf_borrower_daemon(const char *borrower, char out_store_id[HF_BORROWER_ID_SIZE])
+{
+    if (strncmp(borrower, DAEMON, strlen(DAEMON)) != 0)
+        return NULL;
+    const char *id = borrower + strlen(DAEMON);
+    const size_t size = strcspn(id, " ");
+    snprintf(out_store_id, HF_BORROWER_ID_SIZE, "%.*s", (int)size, id);
+    return id + size + (id[size] == ' ');
+}
+
+const char *hf_lender_id(const char *lender, char out[HF_DIGEST_SIZE])
+{
+    const struct hf_bytes name = HF_BYTES_OF_STRING(hf_location_name(lender));
+
+    if (hf_gc_job_is_valid(name))
+        memcpy(out, name.data, HF_GC_JOB_SIZE);
+    else
+        hf_digest_of(name, out);
+    out[HF_GC_JOB_SIZE] = '\0';
+    return out;
+}
+
 /* A note with any other text could not be followed, and would keep the lender's files forever. */
 static bool is_followable(const char *borrower)
 {
-    return borrower[0] == '/' || hf_uri_is_remote(borrower);
+    const char *snapshot = hf_borrower_daemon(borrower, (char[HF_BORROWER_ID_SIZE]){0});
+    const char *uri = snapshot != NULL ? snapshot : borrower;
+
+    return uri[0] == '/' || hf_uri_is_remote(uri);
+}
+
+static bool add_loan(json_t *loans, const char *lender, const char *borrower)
+{
+    if (json_object_get(loans, lender) == NULL)
+        json_object_set_new_nocheck(loans, lender, json_object());
+    return json_object_set_new_nocheck(json_object_get(loans, lender), borrower, json_true()) == 0;
 }
 
 /* A job's changelog is in a directory of its own, with the job's name. */
@@ -32,9 +66,23 @@ bool hf_loan_set_add(json_t *loans, const char *borrower, const char *file)
     if (is_neighbour || (strcmp(lender + at, hf_location_name(borrower)) == 0 &&
                          strncmp(file + at + HF_GC_JOB_SIZE, "/dstl", 5) == 0))
         return true;
-    if (json_object_get(loans, lender) == NULL)
-        json_object_set_new_nocheck(loans, lender, json_object());
-    return json_object_set_new_nocheck(json_object_get(loans, lender), borrower, json_true()) == 0;
+    return add_loan(loans, lender, borrower);
+}
+
+/* A retention deletes only the savepoints that Flink has named. */
+bool hf_loan_set_add_snapshot(json_t *loans, const char *borrower, const char *snapshot)
+{
+    return strncmp(hf_location_name(snapshot), "savepoint-", 10) == 0 && is_followable(borrower)
+               ? add_loan(loans, snapshot, borrower)
+               : hf_loan_set_add(loans, borrower, snapshot);
+}
+
+bool hf_loan_set_add_daemon(json_t *loans, const char *store_id, const char *snapshot)
+{
+    char borrower[HF_GC_FILES_PATH_MAX];
+
+    return hf_gc_path(borrower, NULL, DAEMON "%s %s", store_id, snapshot) == HF_OK &&
+           hf_loan_set_add_snapshot(loans, borrower, snapshot);
 }
 
 /* ---------------------------------------------------------------------------- writing */
@@ -46,7 +94,8 @@ static bool is_beside(const char *lender, const char *borrower)
     char parent[HF_GC_FILES_PATH_MAX];
     struct hf_location one = {0};
     struct hf_location other = {0};
-    bool result = hf_location_init(&one, lender) && hf_location_init(&other, borrower);
+    bool result = strncmp(borrower, DAEMON, strlen(DAEMON)) != 0 &&
+                  hf_location_init(&one, lender) && hf_location_init(&other, borrower);
 
     if (result) {
         hf_location_parent(one.resolved, directory);
@@ -79,12 +128,14 @@ static enum hf_status write_in(struct hf_gc_files *files, const char *directory,
 static enum hf_status write_note(struct hf_gc_files *files, const char *lender_path,
                                  const char *borrower, bool may_create, struct hf_error *err)
 {
-    const char *job = hf_location_name(lender_path);
+    char job[HF_DIGEST_SIZE];
     char directory[HF_GC_FILES_PATH_MAX];
     char home[HF_GC_FILES_PATH_MAX];
     enum hf_status status = HF_FORBIDDEN;
 
-    snprintf(directory, sizeof directory, "%.*s", (int)(job - lender_path - 1), lender_path);
+    hf_lender_id(lender_path, job);
+    snprintf(directory, sizeof directory, "%.*s",
+             (int)(hf_location_name(lender_path) - lender_path - 1), lender_path);
     if (may_create || files != hf_files_folder() || geteuid() == 0)
         return write_in(files, directory, job, borrower, err);
     hf_error_set(err, status, "%.300s has no .holdfast that you may write to", directory);

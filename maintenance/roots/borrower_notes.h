@@ -2,6 +2,9 @@
  * directory elsewhere whose checkpoints or HA files reference it. Every later search covers that
  * directory, whichever sources and roots it is given, or else keeps the job's files.
  *
+ * The lender can also be a savepoint. If only a daemon has the pointer to a snapshot, the note names that daemon
+ * and the snapshot in place of a directory.
+ *
  * A *loan* is such a reference between two checkpoint directories. A set of loans is a JSON object:
  * {lender's URI: {borrower's URI: true}}. */
 #ifndef HF_MAINTENANCE_ROOTS_BORROWER_NOTES_H
@@ -14,6 +17,17 @@
 /* Both are results of hf_location_spell. Ignores a `file` that is in no job's directory, and a
  * `borrower` that is no absolute path or URI. `loans` may be NULL. False: no memory. */
 HF_MUST_USE bool hf_loan_set_add(json_t *loans, const char *borrower, const char *file);
+
+/* The same for the directory of a snapshot that the borrower points to, which may be a savepoint. */
+HF_MUST_USE bool hf_loan_set_add_snapshot(json_t *loans, const char *borrower,
+                                          const char *snapshot);
+/* The same for a daemon as the borrower. `store_id` "": any daemon. */
+HF_MUST_USE bool hf_loan_set_add_daemon(json_t *loans, const char *store_id, const char *snapshot);
+/* If the borrower is a daemon, returns the snapshot and writes the ID. Otherwise NULL. */
+enum { HF_BORROWER_ID_SIZE = 101 };
+const char *hf_borrower_daemon(const char *borrower, char out_store_id[HF_BORROWER_ID_SIZE]);
+/* What identifies a lender in its notes: the job's ID, or a digest of the savepoint's name. Returns `out`. */
+const char *hf_lender_id(const char *lender, char out[HF_DIGEST_SIZE]);
 
 /* Writes a note for each lender at or below the directory `uri`, which is `path` on `files`, and
  * removes it from `loans`. After a failure the run must stop, because a later one could miss the claim. */
@@ -29,7 +43,7 @@ HF_MUST_USE enum hf_status hf_borrower_note_add(struct hf_files_by_uri *storages
 
 struct hf_borrower_note {
     const char *name;
-    /* The lender's job ID. "": any job. */
+    /* See hf_lender_id. "": any job. */
     const char *job;
     /* "": the note cannot be read. */
     const char *borrower;

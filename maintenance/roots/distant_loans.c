@@ -16,7 +16,6 @@ static bool is_in(const char *spelled, const char *directory)
 /* The path comes from a user's `_metadata`, so a symbolic link must lead to a job's directory too. */
 static bool needs_note(const char *lender, const char *borrower)
 {
-    char checkpoint[HF_GC_FILES_PATH_MAX];
     struct hf_location location;
 
     if (!hf_location_init(&location, lender))
@@ -24,8 +23,7 @@ static bool needs_note(const char *lender, const char *borrower)
     const bool result =
         location.is_visible &&
         hf_gc_job_is_valid(HF_BYTES_OF_STRING(hf_location_name(location.resolved))) &&
-        hf_gc_path_in(checkpoint, NULL, lender, "chk-1") == HF_OK &&
-        !hf_stored_search_reaches(checkpoint, borrower);
+        !hf_stored_search_reaches(lender, borrower);
     hf_location_release(&location);
     return result;
 }

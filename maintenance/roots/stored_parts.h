@@ -48,8 +48,8 @@ struct hf_stored_roots {
     struct hf_stored_extent extent;
     /* See hf_stored_roots_unread. */
     struct hf_error unread;
-    /* See hf_services_lack_yarn. */
-    bool lacks_yarn;
+    /* Those that the last hf_stored_roots_explain has named. */
+    struct hf_services services;
 };
 
 /* The URI of a path on the storage of `storage_uri`, as hf_location_spell writes it. */

@@ -100,7 +100,7 @@ void hf_stored_roots_explain(struct hf_stored_roots *stored, const struct hf_roo
     char directory[HF_GC_FILES_PATH_MAX];
 
     stored->reads_ha = true;
-    stored->lacks_yarn = hf_services_lack_yarn(&roots->services);
+    stored->services = roots->services;
     stored->has_asked_registrations = false;
     hf_gc_refs_release(&stored->explained);
     json_object_clear(stored->known);

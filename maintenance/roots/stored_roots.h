@@ -72,9 +72,13 @@ HF_MUST_USE enum hf_status hf_stored_roots_search(struct hf_stored_roots *stored
 /* Has the next search cover the directories that the notes in a checkpoint directory lead to
  * (borrower_notes.h). A search does this itself for the directory where it starts. */
 void hf_stored_roots_take_notes(struct hf_stored_roots *stored, const char *directory_uri);
-/* Whether each search for the job of this checkpoint covers `uri`, if it may be read. Both are results
+/* Call before a search. HF_UNAVAILABLE: a note states that a daemon which was not read points to this checkpoint. */
+HF_MUST_USE enum hf_status hf_stored_roots_check_daemons(struct hf_stored_roots *stored,
+                                                         const char *checkpoint,
+                                                         struct hf_error *err);
+/* Whether each search for this job or savepoint covers `uri`, if it may be read. Both are results
  * of hf_location_spell. */
-bool hf_stored_search_reaches(const char *checkpoint, const char *uri);
+bool hf_stored_search_reaches(const char *lender, const char *uri);
 /* The next search lists everything again, and reads what is new. */
 void hf_stored_roots_repeat(struct hf_stored_roots *stored);
 
@@ -138,7 +142,7 @@ json_t *hf_stored_roots_retained(const struct hf_stored_roots *stored);
 bool hf_stored_roots_has_lost_restore_path(const struct hf_stored_roots *stored, const char *job,
                                            const char *job_uri,
                                            const struct hf_gc_checkpoints *kept);
-/* Why a directory that a note for this job leads to was not read. NULL: all were. */
+/* Why a directory that a note for this job or savepoint (hf_lender_id) leads to was not read. NULL: all were. */
 const char *hf_stored_roots_unfollowed(const struct hf_stored_roots *stored, const char *job);
 /* The loans (borrower_notes.h) of all checkpoints that were read since hf_stored_roots_explain. The
  * caller may change the set. */

@@ -216,7 +216,7 @@ static void note_yarn(const struct searching *s, const char *path)
     char uri[HF_GC_FILES_PATH_MAX];
     char id[HF_YARN_ID_SIZE];
 
-    if (!s->stored->lacks_yarn || s->stored->extent.yarn.status != HF_OK ||
+    if (!hf_services_lack_yarn(&s->stored->services) || s->stored->extent.yarn.status != HF_OK ||
         hf_yarn_application_in(path, id)[0] == '\0' || !hf_stored_uri(s->uri, path, uri))
         return;
     hf_services_refuse_without_yarn(uri, &s->stored->extent.yarn);
@@ -366,15 +366,16 @@ static size_t default_root_size(const char *near)
                : strlen(near);
 }
 
-bool hf_stored_search_reaches(const char *checkpoint, const char *uri)
+bool hf_stored_search_reaches(const char *lender, const char *uri)
 {
     char near[HF_GC_FILES_PATH_MAX];
 
-    if (hf_uri_is_remote(checkpoint))
-        return hf_stored_uri(checkpoint, "", near) && hf_path_is_below(uri, near);
-    hf_root_home(checkpoint, near);
+    if (hf_uri_is_remote(lender))
+        return hf_stored_uri(lender, "", near) && hf_path_is_below(uri, near);
+    snprintf(near, sizeof near, "%s", lender);
     go_up(near);
-    near[default_root_size(near)] = '\0';
+    if (strncmp(hf_location_name(lender), "savepoint-", 10) != 0)
+        near[default_root_size(near)] = '\0';
     return is_within(uri, near);
 }
 
@@ -551,6 +552,78 @@ void hf_stored_roots_take_notes(struct hf_stored_roots *stored, const char *dire
         (void)!take_notes_of(stored, directory, &why);
 }
 
+/* Returns the snapshot if the note names a daemon that was not read, and otherwise NULL. */
+static const char *of_unread_daemon(const struct hf_stored_roots *stored,
+                                    const struct hf_root *note, struct hf_error *why)
+{
+    struct hf_services noted = {0};
+    char store_id[HF_BORROWER_ID_SIZE] = "";
+    const char *snapshot = hf_borrower_daemon(note->uri, store_id);
+
+    hf_services_add_id(&noted, HF_SERVICE_HOLDFAST, store_id);
+    if (snapshot == NULL || hf_services_include(&stored->services, HF_SERVICE_HOLDFAST,
+                                                noted.identities[HF_SERVICE_HOLDFAST]))
+        return NULL;
+    hf_error_set(why, HF_UNAVAILABLE,
+                 "a job that starts from %.40s was imported into Holdfast (store ID %.40s), and "
+                 "this run does not read "
+                 "that store. Add its daemon with --holdfast or --endpoint",
+                 hf_location_name(snapshot), hf_text_or(store_id, "unknown"));
+    return snapshot;
+}
+
+enum hf_status hf_stored_roots_check_daemons(struct hf_stored_roots *stored, const char *checkpoint,
+                                             struct hf_error *err)
+{
+    char job[HF_GC_FILES_PATH_MAX];
+    char directory[HF_GC_FILES_PATH_MAX];
+    struct hf_location location;
+    struct hf_error why;
+
+    hf_location_parent(checkpoint, job);
+    if (!hf_location_init(&location, job))
+        return hf_error_set(err, HF_NO_MEMORY, "out of memory");
+    hf_location_parent(location.resolved, directory);
+    hf_location_release(&location);
+    hf_stored_roots_take_notes(stored, directory);
+    for (size_t i = 0; i < stored->notes.count; i++) {
+        const struct hf_root *note = &stored->notes.at[i];
+        const char *snapshot = of_unread_daemon(stored, note, &why);
+        if (snapshot != NULL && strcmp(note->job, hf_location_name(job)) == 0 &&
+            strcmp(hf_location_name(snapshot), hf_location_name(checkpoint)) == 0)
+            return hf_error_set(err, HF_UNAVAILABLE, "%.250s, or delete %.240s", why.text,
+                                note->object);
+    }
+    return HF_OK;
+}
+
+/* The deletion of a claimed checkpoint leaves a trace (maintenance/sweep/claims.h), which replaces the note.
+ * That of a savepoint leaves none. */
+static enum hf_status follow_to_daemon(struct hf_stored_roots *stored, const struct hf_root *note,
+                                       struct hf_error *err)
+{
+    char metadata[HF_GC_FILES_PATH_MAX];
+    struct hf_gc_entry entry;
+    struct hf_error why;
+    const char *snapshot = of_unread_daemon(stored, note, &why);
+    const struct hf_root root = {.state = HF_ROOT_DECLARED,
+                                 .uri = snapshot,
+                                 .source = note->object,
+                                 .cluster = "",
+                                 .job = ""};
+
+    if (snapshot == NULL)
+        return HF_OK;
+    hf_reference_index_add_tree(hf_stored_index(stored), &root, snapshot);
+    if (hf_root_is_checkpoint_name(hf_location_name(snapshot)) &&
+        hf_gc_path_in(metadata, NULL, snapshot, "_metadata") == HF_OK &&
+        hf_files_by_uri_look(stored->options.storages, metadata, &entry, NULL) == HF_NOT_FOUND)
+        return HF_OK;
+    return note_unfollowed(stored, note, why.text) == HF_OK
+               ? HF_OK
+               : hf_error_set(err, HF_NO_MEMORY, "out of memory");
+}
+
 static enum hf_status follow(const struct searching *from, const struct hf_root *note,
                              struct hf_error *err)
 {
@@ -560,6 +633,8 @@ static enum hf_status follow(const struct searching *from, const struct hf_root 
     struct hf_error why = {0};
     struct searching s;
 
+    if (hf_borrower_daemon(note->uri, (char[HF_BORROWER_ID_SIZE]){0}) != NULL)
+        return follow_to_daemon(stored, note, err);
     if (note->uri[0] == '\0')
         hf_error_set(&why, HF_CORRUPT, "the note cannot be read");
     else if (note->uri[0] == '/' && hf_mount_of_directory(note->uri) < HF_MOUNT_IN_USE)

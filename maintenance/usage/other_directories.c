@@ -6,6 +6,7 @@
 #include "base/mutant.h"
 #include "base/text.h"
 #include "gc/sweep/storage_dir.h"
+#include "maintenance/roots/borrower_notes.h"
 #include "maintenance/usage/layout.h"
 
 #include <string.h>
@@ -100,14 +101,21 @@ static enum hf_status find_claim(void *arg, const struct hf_gc_entry *entry,
 static void review_savepoint(struct judging *j)
 {
     char why[2 * HF_ERROR_TEXT_MAX];
-    const char *note = NULL;
+    char path[HF_GC_FILES_PATH_MAX];
+    char id[HF_DIGEST_SIZE];
+    const char *note = hf_stored_roots_unfollowed(
+        hf_survey_links_stored(j->s), hf_lender_id(hf_survey_path(&j->s->is, &j->d->is, path), id));
 
-    if (j->s->blocked != NULL || hf_records_each(&j->d->records, find_claim, j) != HF_OK)
+    if (note != NULL) {
+        hf_surveying_skip(j->s, note, false);
+        note = hf_surveying_text(j->s, note);
+    } else if (j->s->blocked != NULL || hf_records_each(&j->d->records, find_claim, j) != HF_OK) {
         note = hf_text_or(j->s->blocked, "a checkpoint references its files");
-    else if (hf_records_each(&j->d->records, find_need, j) != HF_OK)
+    } else if (hf_records_each(&j->d->records, find_need, j) != HF_OK) {
         note = hf_surveying_text(j->s, hf_need_text(&j->need, why, sizeof why));
-    else
+    } else {
         return;
+    }
     j->d->is.is_expired = false;
     j->d->is.note = hf_text_or(note, "");
 }

@@ -16,6 +16,7 @@ from tests.lib.loopback_http import Response
 CONFLICT, UNAVAILABLE = 5, 8
 JOB_C = "c" * 32
 MONTH = ("--older-than", "30d")
+SAVEPOINT = "savepoint-aaaaaa-000000000001"
 
 
 class Evidence(Scenario):
@@ -23,6 +24,10 @@ class Evidence(Scenario):
     def deep(self):
         """On a file system, a search that starts in this checkpoint directory does not reach cp1 and cp2."""
         return f"{self.storage.root}/teams/a/checkpoints"
+
+    @property
+    def daemon_options(self):
+        return "--endpoint", f"http://127.0.0.1:{self.sandbox.replicas.ports[0]}"
 
     def lender(self, directory):
         """An ended job with a checkpoint that no longer references the returned file."""
@@ -89,7 +94,7 @@ class WideRead(Evidence):
     def test_a_registered_directory_is_searched(self):
         PluginJob(self, "other", JOB_C, self.cp2, submit=False)
         green = self.checkpoint(f"{self.cp2}/{JOB_B}", 3, [self.lender(self.deep)])
-        self.sweep(self.deep, "--endpoint", f"http://127.0.0.1:{self.sandbox.replicas.ports[0]}")
+        self.sweep(self.deep, *self.daemon_options)
         self.assert_intact(green)
 
     def test_a_storage_root_of_the_context_is_searched(self):
@@ -411,10 +416,65 @@ class Notes(Evidence):
         self.retain(self.deep, "--no-ha")
         self.assert_intact(green)
 
-    def test_an_import_warns_of_a_restore_path_that_only_the_daemon_knows(self):
-        start = self.checkpoint(f"{self.deep}/{JOB_A}", 3)
+    def move_new_job(self, start, to):
         self.kubernetes.add("green", JOB_B, GRAPH, flink_format.job_graph("green", claims=self.uri(start)), "0" * 12)
-        self.assertIn(messages.NO_NOTE, self.prepare("import", "--from", "kubernetes", "--to", "holdfast", "--cluster-id", "green", "--move").output)
+        self.prepare("import", "--from", "kubernetes", "--to", to, "--cluster-id", "green", "--move")
+
+    def retain_on_kubernetes(self, *options):
+        return self.retain(self.deep, "--savepoints-older-than", "30d", *self.kubernetes.options, "--apply", *options)
+
+    def test_an_import_leaves_a_note_for_a_restore_path_that_only_the_daemon_knows(self):
+        for in_bucket, below, name, suffix in (False, f"/{JOB_A}", "chk-3", ""), (True, f"/{JOB_A}", "chk-3", "/_metadata"), (False, "", SAVEPOINT, "/"), (True, f"/{JOB_A}", SAVEPOINT, ""):
+            self.reset(in_bucket=in_bucket)
+            start = self.checkpoint(self.deep + below, 3, name=name)
+            unused = self.checkpoint(f"{self.deep}/{JOB_C}", 1), self.checkpoint(self.deep, 1, name=SAVEPOINT.replace("a-", "c-"))
+            self.move_new_job(start + suffix, "holdfast")
+            result = self.retain_on_kubernetes()
+            self.assert_intact(start)
+            self.check(result.code == UNAVAILABLE and "/.holdfast/borrowers/" in result.output, "the note is not named")
+            self.assert_deleted(*(f"{each}/_metadata" for each in unused))
+            self.check(self.retain_on_kubernetes(*self.daemon_options).code == 0, "the daemon does not satisfy the note")
+            self.assert_intact(start)
+
+    def test_the_note_of_a_daemon_ends_with_its_snapshot(self):
+        self.checkpoint(f"{self.deep}/{JOB_A}", 2)
+        self.move_new_job(start := self.checkpoint(f"{self.deep}/{JOB_A}", 3), "holdfast")
+        shutil.rmtree(start)
+        self.check(self.retain_on_kubernetes().code == 0, "the note still applies")
+
+    def test_the_note_of_a_daemon_outlasts_the_metadata_of_a_claimed_savepoint(self):
+        lent = self.state_file(f"{self.deep}/{SAVEPOINT}")
+        self.move_new_job(start := self.checkpoint(self.deep, 3, [lent], name=SAVEPOINT), "holdfast")
+        os.unlink(f"{start}/_metadata")
+        self.retain_on_kubernetes()
+        self.assert_exist(lent)
+
+    def test_the_note_of_a_daemon_outweighs_the_end_of_the_lender(self):
+        self.move_new_job(start := self.checkpoint(f"{self.deep}/{JOB_A}", 3), "holdfast")
+        self.clock.advance(wall=2 * DAY)
+        deletion = self.attempt("checkpoints", "delete", start, "--ended", user=CRON)
+        self.check(deletion.code == UNAVAILABLE, "the deletion was not refused")
+        self.assert_intact(start)
+
+    def test_an_import_notes_a_claim_that_only_the_serialized_checkpoint_shows(self):
+        lent = self.lender(self.deep)
+        green = self.checkpoint(f"{self.cp2}/{JOB_B}", 3)
+        self.kubernetes.add("green", JOB_B, GRAPH, flink_format.job_graph("green"), "0" * 12)
+        self.kubernetes.add("green", JOB_B, 3, flink_format.completed_checkpoint(3, self.uri(green), self.clock.now_ms(), True, files=[self.uri(lent)]), "1" * 12)
+        self.prepare("import", "--from", "kubernetes", "--to", self.zookeeper.location, "--cluster-id", "green", "--move")
+        self.sweep(self.deep, "--unclaimed")
+        self.assert_exist(lent)
+
+    def test_another_daemon_does_not_satisfy_a_note(self):
+        start = self.checkpoint(f"{self.deep}/{JOB_A}", 3)
+        self.storage.write(f"{self.deep}/.holdfast/borrowers/{JOB_A}.{'1' * 32}", f"holdfast {'2' * 32} {start}".encode())
+        self.assertEqual(self.retain_on_kubernetes(*self.daemon_options).code, UNAVAILABLE)
+        self.assert_intact(start)
+
+    def test_an_import_leaves_a_note_for_a_savepoint(self):
+        self.move_new_job(start := self.checkpoint(self.deep, 3, name=SAVEPOINT), self.zookeeper.location)
+        self.retain_on_kubernetes()
+        self.assert_intact(start)
 
 
 class UnexplainedHaFiles(Evidence):
