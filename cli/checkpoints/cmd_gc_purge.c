@@ -162,6 +162,7 @@ static enum hf_status purge_directory(void *arg, const struct hf_gc_runs *runs,
     }
     if (status == HF_OK)
         status = hf_gc_history_purge(store, &one, err);
+    hf_gc_store_close(store); /* `prune` takes the lock again for its run */
     if (one.plans + one.files + one.needed.count + one.unknown.count > 0 ||
         one.elsewhere.status != HF_OK)
         json_object_set_new_nocheck(pass->due, runs->folder,
