@@ -4,7 +4,7 @@
 #include "cli/common/confirm.h"
 #include "cli/common/output.h"
 #include "cli/common/synthetic_client.h"
-#include "maintenance/verify/selection.h"
+#include "maintenance/selection/selection.h"
 
 static enum hf_status job_in_holdfast(struct hf_cli *cli, struct hf_ha_place *place,
                                       const char *job, json_t *findings, struct hf_error *err)

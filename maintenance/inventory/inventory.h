@@ -9,7 +9,7 @@
 #include "maintenance/inventory/run_records.h"
 #include "maintenance/inventory/storage_index.h"
 #include "maintenance/roots/roots.h"
-#include "maintenance/verify/selection.h"
+#include "maintenance/selection/selection.h"
 
 #include <string.h>
 

@@ -2,7 +2,7 @@
  * mirrors, and has them put back. All calls block.
  *
  * A plan is {checkpoint, files, bytes, from_trash, from_mirror}: the candidate of
- * maintenance/verify/selection.h, the entries of maintenance/executor/put_back.h, and their sums. */
+ * maintenance/selection/selection.h, the entries of maintenance/executor/put_back.h, and their sums. */
 #ifndef HF_MAINTENANCE_INVENTORY_MISSING_FILES_H
 #define HF_MAINTENANCE_INVENTORY_MISSING_FILES_H
 

@@ -6,7 +6,7 @@
 #ifndef HF_MAINTENANCE_INVENTORY_OTHER_RUNS_H
 #define HF_MAINTENANCE_INVENTORY_OTHER_RUNS_H
 
-#include "maintenance/verify/selection.h"
+#include "maintenance/selection/selection.h"
 
 /* response: that of GET …/events, or an empty object. cluster: the response for the cluster itself. */
 bool hf_history_is_complete(const json_t *response, const json_t *cluster);

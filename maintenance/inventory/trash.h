@@ -8,7 +8,7 @@
 
 /* Reads the runs in the `.holdfast` of a directory and of those above it. Above its parent, a
  * `.holdfast` that this user may not read counts as empty. Afterwards index->trashed has, by the URI of
- * each trashed `_metadata`, a candidate (maintenance/verify/selection.h) with the original path. */
+ * each trashed `_metadata`, a candidate (maintenance/selection/selection.h) with the original path. */
 HF_MUST_USE enum hf_status hf_trash_read(struct hf_storage_index *index,
                                          struct hf_files_by_uri *places, const char *directory,
                                          struct hf_error *err);

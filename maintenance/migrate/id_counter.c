@@ -3,7 +3,7 @@
 #include "backends/common/json_buf.h"
 #include "base/shell_word.h"
 #include "maintenance/orphans/change_set.h"
-#include "maintenance/verify/selection.h"
+#include "maintenance/selection/selection.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -5,7 +5,7 @@
 #include "gc/newest.h"
 #include "loop/clock.h"
 #include "maintenance/roots/locations.h"
-#include "maintenance/verify/selection.h"
+#include "maintenance/selection/selection.h"
 
 #include <inttypes.h>
 #include <stdio.h>

@@ -8,7 +8,7 @@
 #include "maintenance/request/request.h"
 #include "maintenance/roots/locations.h"
 #include "maintenance/sweep/target_roots.h"
-#include "maintenance/verify/selection.h"
+#include "maintenance/selection/selection.h"
 
 #include <inttypes.h>
 #include <string.h>

@@ -1,4 +1,4 @@
-/* maintenance/verify/selection.h: chooses the checkpoint or savepoint to restore one job from.
+/* maintenance/selection/selection.h: chooses the checkpoint or savepoint to restore one job from.
  *
  * This module decides which candidates belong to the job and in which order they were written. Only
  * the verifier decides whether a candidate is restorable. All calls block.
@@ -17,8 +17,8 @@
  *
  * The result adds "requires_claim" to a checkpoint that Flink refuses in NO_CLAIM mode, and "stops_job"
  * to a savepoint whose `_metadata` records whether `flink stop` took it. */
-#ifndef HF_MAINTENANCE_VERIFY_SELECTION_H
-#define HF_MAINTENANCE_VERIFY_SELECTION_H
+#ifndef HF_MAINTENANCE_SELECTION_SELECTION_H
+#define HF_MAINTENANCE_SELECTION_SELECTION_H
 
 #include "maintenance/storage/files_by_uri.h"
 #include "maintenance/verify/verifier.h"

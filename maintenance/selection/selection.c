@@ -2,7 +2,7 @@
  * ones after a backup was restored, and, if the job ID is fixed, those of earlier deployments and of
  * other clusters. Neither the ID nor the time alone orders them, so a checkpoint counts as the job's
  * only if both agree with the newest recorded checkpoint. */
-#include "maintenance/verify/selection.h"
+#include "maintenance/selection/selection.h"
 
 #include "backends/common/json_buf.h"
 #include "base/memory.h"
