@@ -9,7 +9,6 @@
 #include "maintenance/roots/borrower_notes.h"
 #include "maintenance/roots/locations.h"
 #include "maintenance/roots/stored_roots.h"
-#include "maintenance/storage/file_source.h"
 
 #include <string.h>
 
@@ -22,81 +21,76 @@ static const char *ha_file_of(const struct hf_import *m, const json_t *job,
                       hf_json_text(hf_import_planned(m, job, "plan"), "uri"));
 }
 
+/* The loans of one snapshot to the target: the directory of the cluster's HA files, or the daemon. */
 struct borrowing {
     json_t *loans;
-    const char *cluster;
+    char target[HF_GC_FILES_PATH_MAX];
+    bool has_failed;
 };
 
-static enum hf_status add_file(void *arg, const struct hf_state_file *file, struct hf_error *err)
+static bool name_target(const struct hf_import *m, const char *ha_file, const char *store_id,
+                        const char *snapshot, char out[HF_GC_FILES_PATH_MAX])
 {
-    const struct borrowing *b = arg;
-    char uri[HF_GC_FILES_PATH_MAX];
-    char snapshot[HF_GC_FILES_PATH_MAX];
-
-    if (!hf_location_spell(HF_BYTES_OF_STRING(file->uri), uri))
-        return HF_OK;
-    hf_location_parent(uri, snapshot);
-    return hf_loan_set_add_snapshot(b->loans, b->cluster, snapshot)
-               ? HF_OK
-               : hf_error_set(err, HF_NO_MEMORY, "out of memory");
+    if (ha_file[0] == '\0')
+        return m->target == HF_HA_HOLDFAST && hf_borrower_of_daemon(store_id, snapshot, out);
+    if (!hf_location_spell(HF_BYTES_OF_STRING(ha_file), out))
+        return false;
+    hf_location_parent(out, out);
+    if (strncmp(hf_location_name(out), "checkpoints_", 12) == 0)
+        hf_location_parent(out, out);
+    return true;
 }
 
-/* Leads from each directory of the snapshot's files to the cluster's HA files. Flink recovers from the serialized
- * checkpoint, which can have other paths than the `_metadata`. */
-static bool add_cluster_loans(const struct hf_import *m, const json_t *checkpoint,
-                              const char *snapshot, const char *cluster, json_t *loans)
+static void add_file(void *arg, const char *uri)
 {
-    json_auto_t *all = json_object();
-    struct hf_completed_file completed = {.file = add_file,
-                                          .arg = &(struct borrowing){all, cluster}};
-    const char *object = hf_json_text(hf_import_planned(m, checkpoint, "entry"), "uri");
-    struct hf_file_source file;
-    struct hf_error ignored;
-    bool is_added = all != NULL && hf_loan_set_add_snapshot(all, cluster, snapshot);
+    struct borrowing *b = arg;
+    char directory[HF_GC_FILES_PATH_MAX];
+
+    hf_location_parent(uri, directory);
+    b->has_failed |= !hf_loan_set_add_snapshot(b->loans, b->target, directory);
+}
+
+/* Each directory with a file of the snapshot must lead to the target, because Flink deletes the snapshot and
+ * reuses its files. `checkpoint` is NULL for the job's restore path. */
+static enum hf_status add_snapshot(const struct hf_import *m, const json_t *job,
+                                   const json_t *checkpoint, const char *store_id, json_t *loans,
+                                   struct hf_error *err)
+{
+    const char *directory =
+        checkpoint != NULL ? hf_archived_directory(checkpoint) : hf_json_text(job, "restore_path");
+    json_auto_t *own = json_object();
+    struct borrowing b = {.loans = own, .has_failed = own == NULL};
+    const struct hf_references_options options = {
+        .storages = m->places, .loans = loans, .on_borrowed = add_file, .on_borrowed_arg = &b};
+    char snapshot[HF_GC_FILES_PATH_MAX];
+    struct hf_references *references = NULL;
+    struct hf_roots roots = {0};
     const char *lender;
     json_t *unused;
     void *next;
 
-    /* The verification of the target reports an object that cannot be read. */
-    if (is_added && object[0] != '\0' &&
-        hf_file_source_open(&file, m->places, object, 0, &ignored) == HF_OK) {
-        is_added = hf_completed_file_read(&file.source, &completed, &ignored) != HF_NO_MEMORY;
-        hf_file_source_close(&file);
-    }
-    json_object_foreach_safe(all, next, lender, unused)
-    {
-        if (hf_stored_search_reaches(lender, cluster))
-            json_object_del(all, lender);
-    }
-    return is_added && json_object_update_recursive(loans, all) == 0;
-}
-
-/* `checkpoint` is NULL for the job's restore path. */
-static void add_snapshot(const struct hf_import *m, const json_t *job, const json_t *checkpoint,
-                         const char *store_id, json_t *loans, struct hf_roots *roots)
-{
-    const char *directory =
-        checkpoint != NULL ? hf_archived_directory(checkpoint) : hf_json_text(job, "restore_path");
-    const char *ha_file = ha_file_of(m, job, checkpoint);
-    char snapshot[HF_GC_FILES_PATH_MAX];
-    char cluster[HF_GC_FILES_PATH_MAX];
-    bool is_added = true;
-
     if (directory[0] == '\0' || !hf_location_spell(HF_BYTES_OF_STRING(directory), snapshot))
-        return;
+        return HF_OK;
     if (strcmp(hf_location_name(snapshot), "_metadata") == 0)
         hf_location_parent(snapshot, snapshot);
-    hf_roots_add(roots, &(struct hf_root){.state = HF_ROOT_DECLARED, .uri = directory});
-    if (ha_file[0] == '\0') {
-        is_added = m->target != HF_HA_HOLDFAST || hf_loan_set_add_daemon(loans, store_id, snapshot);
-    } else if (hf_location_spell(HF_BYTES_OF_STRING(ha_file), cluster)) {
-        hf_location_parent(cluster, cluster);
-        if (strncmp(hf_location_name(cluster), "checkpoints_", 12) == 0)
-            hf_location_parent(cluster, cluster);
-        is_added = add_cluster_loans(m, checkpoint, snapshot, cluster, loans);
+    if (!name_target(m, ha_file_of(m, job, checkpoint), store_id, snapshot, b.target))
+        b.target[0] = '\0';
+    b.has_failed |= !hf_loan_set_add_snapshot(own, b.target, snapshot);
+    hf_roots_add(&roots, &(struct hf_root){.state = HF_ROOT_DECLARED,
+                                           .uri = directory,
+                                           .object = hf_json_text(
+                                               hf_import_planned(m, checkpoint, "entry"), "uri")});
+    const enum hf_status status = hf_references_read(&roots, &options, &references, err);
+    hf_references_free(references);
+    hf_roots_release(&roots);
+    json_object_foreach_safe(own, next, lender, unused)
+    {
+        if (hf_stored_search_reaches(lender, b.target))
+            json_object_del(own, lender);
     }
-    if (!is_added)
-        hf_roots_fail(roots, HF_NO_MEMORY, "out of memory");
+    return json_object_update_recursive(loans, own) != 0 || b.has_failed
+               ? hf_error_set(err, HF_NO_MEMORY, "out of memory")
+               : status;
 }
 
 /* The cleanup of a mirror reads no notes. */
@@ -115,29 +109,18 @@ static enum hf_status find_restore_point(void *impossible, const json_t *job, co
 static enum hf_status find_loans(const struct hf_import *m, const char *store_id, json_t *loans,
                                  struct hf_error *err)
 {
-    const struct hf_references_options options = {.storages = m->places, .loans = loans};
-    struct hf_references *references = NULL;
-    struct hf_roots roots = {0};
+    enum hf_status status = HF_OK;
     const json_t *job;
-    const json_t *checkpoint;
     size_t i;
-    size_t k;
 
     json_array_foreach(json_object_get(m->plan, "jobs"), i, job)
     {
         const json_t *checkpoints = json_object_get(job, "checkpoints");
         if (hf_export_has_ended(m->plan, job, false))
             continue;
-        if (json_array_size(checkpoints) == 0)
-            add_snapshot(m, job, NULL, store_id, loans, &roots);
-        json_array_foreach(checkpoints, k, checkpoint)
-        {
-            add_snapshot(m, job, checkpoint, store_id, loans, &roots);
-        }
+        for (size_t k = 0; status == HF_OK && (k == 0 || k < json_array_size(checkpoints)); k++)
+            status = add_snapshot(m, job, json_array_get(checkpoints, k), store_id, loans, err);
     }
-    enum hf_status status = hf_references_read(&roots, &options, &references, err);
-    hf_references_free(references);
-    hf_roots_release(&roots);
     return status;
 }
 

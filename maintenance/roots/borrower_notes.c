@@ -14,6 +14,12 @@
 
 #define DAEMON "holdfast "
 
+bool hf_borrower_of_daemon(const char *store_id, const char *snapshot,
+                           char out[HF_GC_FILES_PATH_MAX])
+{
+    return hf_gc_path(out, NULL, DAEMON "%s %s", store_id, snapshot) == HF_OK;
+}
+
 const char *hf_borrower_daemon(const char *borrower, char out_store_id[HF_BORROWER_ID_SIZE])
 {
     if (strncmp(borrower, DAEMON, strlen(DAEMON)) != 0)
@@ -75,14 +81,6 @@ bool hf_loan_set_add_snapshot(json_t *loans, const char *borrower, const char *s
     return strncmp(hf_location_name(snapshot), "savepoint-", 10) == 0 && is_followable(borrower)
                ? add_loan(loans, snapshot, borrower)
                : hf_loan_set_add(loans, borrower, snapshot);
-}
-
-bool hf_loan_set_add_daemon(json_t *loans, const char *store_id, const char *snapshot)
-{
-    char borrower[HF_GC_FILES_PATH_MAX];
-
-    return hf_gc_path(borrower, NULL, DAEMON "%s %s", store_id, snapshot) == HF_OK &&
-           hf_loan_set_add_snapshot(loans, borrower, snapshot);
 }
 
 /* ---------------------------------------------------------------------------- writing */

@@ -21,8 +21,9 @@ HF_MUST_USE bool hf_loan_set_add(json_t *loans, const char *borrower, const char
 /* The same for the directory of a snapshot that the borrower points to, which may be a savepoint. */
 HF_MUST_USE bool hf_loan_set_add_snapshot(json_t *loans, const char *borrower,
                                           const char *snapshot);
-/* The same for a daemon as the borrower. `store_id` "": any daemon. */
-HF_MUST_USE bool hf_loan_set_add_daemon(json_t *loans, const char *store_id, const char *snapshot);
+/* Writes the borrower that stands for a daemon. `store_id` "": any daemon. False: it is too long. */
+HF_MUST_USE bool hf_borrower_of_daemon(const char *store_id, const char *snapshot,
+                                       char out[HF_GC_FILES_PATH_MAX]);
 /* If the borrower is a daemon, returns the snapshot and writes the ID. Otherwise NULL. */
 enum { HF_BORROWER_ID_SIZE = 101 };
 const char *hf_borrower_daemon(const char *borrower, char out_store_id[HF_BORROWER_ID_SIZE]);

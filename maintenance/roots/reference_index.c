@@ -6,6 +6,7 @@
 #include "base/mutant.h"
 #include "base/uri.h"
 #include "gc/sweep/plan.h"
+#include "maintenance/roots/borrower_notes.h"
 #include "maintenance/storage/confinement.h"
 
 #include <stdio.h>
@@ -627,6 +628,8 @@ const char *hf_need_text(const struct hf_need *need, char *out, size_t size)
                  "it may be needed by a checkpoint that cannot be read: %s. Make it readable, or "
                  "delete it if it is no longer needed",
                  need->cause);
+    else if (hf_borrower_daemon(need->root->uri, (char[HF_BORROWER_ID_SIZE]){0}) != NULL)
+        snprintf(out, size, "it may be needed: %s", need->cause);
     else if (need->root->kind == HF_ROOT_BORROWER)
         snprintf(out, size,
                  "it may be needed by %s, which cannot be read: %s. Mount or configure that "

@@ -41,6 +41,9 @@ struct hf_references_options {
     struct hf_reference_cache *cache;
     /* Receives the loans (borrower_notes.h) of the checkpoints that are read. May be NULL. */
     json_t *loans;
+    /* Receives each state file that is read for a root and is outside its job's directory. May be NULL. */
+    void (*on_borrowed)(void *arg, const char *uri);
+    void *on_borrowed_arg;
     /* Called before each root. False ends the reading with HF_CANCELED. May be NULL. */
     bool (*go_on)(void *arg);
     void *arg;

@@ -255,6 +255,8 @@ static void add_state_file(struct streaming *s, const char *uri)
     const bool is_at_home = is_own_file(s, uri);
     if (s->root->kind == HF_ROOT_BORROWER && is_at_home)
         return;
+    if (!is_at_home && s->reading->options->on_borrowed != NULL)
+        s->reading->options->on_borrowed(s->reading->options->on_borrowed_arg, uri);
     if (!is_at_home && !hf_loan_set_add(s->reading->options->loans, s->home, uri))
         hf_reference_index_add_unknown(s->reading->index, s->root, NULL, "out of memory");
     hf_reference_index_add_file(s->reading->index, s->root, uri);

@@ -565,7 +565,7 @@ static const char *of_unread_daemon(const struct hf_stored_roots *stored,
                                                 noted.identities[HF_SERVICE_HOLDFAST]))
         return NULL;
     hf_error_set(why, HF_UNAVAILABLE,
-                 "a job that starts from %.40s was imported into Holdfast (store ID %.40s), and "
+                 "a job with the snapshot %.40s was imported into Holdfast (store ID %.40s), and "
                  "this run does not read "
                  "that store. Add its daemon with --holdfast or --endpoint",
                  hf_location_name(snapshot), hf_text_or(store_id, "unknown"));
@@ -597,13 +597,10 @@ enum hf_status hf_stored_roots_check_daemons(struct hf_stored_roots *stored, con
     return HF_OK;
 }
 
-/* The deletion of a claimed checkpoint leaves a trace (maintenance/sweep/claims.h), which replaces the note.
- * That of a savepoint leaves none. */
+/* The note outlasts the snapshot, because a job that has claimed it continues to use its files. */
 static enum hf_status follow_to_daemon(struct hf_stored_roots *stored, const struct hf_root *note,
                                        struct hf_error *err)
 {
-    char metadata[HF_GC_FILES_PATH_MAX];
-    struct hf_gc_entry entry;
     struct hf_error why;
     const char *snapshot = of_unread_daemon(stored, note, &why);
     const struct hf_root root = {.state = HF_ROOT_DECLARED,
@@ -615,10 +612,6 @@ static enum hf_status follow_to_daemon(struct hf_stored_roots *stored, const str
     if (snapshot == NULL)
         return HF_OK;
     hf_reference_index_add_tree(hf_stored_index(stored), &root, snapshot);
-    if (hf_root_is_checkpoint_name(hf_location_name(snapshot)) &&
-        hf_gc_path_in(metadata, NULL, snapshot, "_metadata") == HF_OK &&
-        hf_files_by_uri_look(stored->options.storages, metadata, &entry, NULL) == HF_NOT_FOUND)
-        return HF_OK;
     return note_unfollowed(stored, note, why.text) == HF_OK
                ? HF_OK
                : hf_error_set(err, HF_NO_MEMORY, "out of memory");

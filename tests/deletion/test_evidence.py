@@ -295,6 +295,19 @@ class Claims(Evidence):
 
 
 class Operators(Evidence):
+    def test_one_prune_purges_the_trash_and_moves_more_files(self):
+        for storage in {}, {"in_bucket": True}, {"in_hdfs": True}:
+            for spell in (self.uri,) if storage else (self.uri, str):
+                self.sandbox.reset({}, **storage)
+                for job in JOB_A, JOB_B, JOB_C:
+                    expired = self.checkpoint(f"{self.deep}/{job}", 1)
+                    self.storage.snapshot()  # gives the last plan its simulated time
+                    self.clock.advance(wall=40 * DAY)
+                    state = f"{self.sandbox.work}/state/{job}"  # a local copy of a plan does not age with the simulated clock
+                    self.check(self.attempt("prune", spell(self.deep), *MONTH, "--no-ha", "--yes", "--state-dir", state).code == 0, "the prune failed")
+                    self.assert_deleted(f"{expired}/_metadata")
+                self.assertEqual(sum(path.endswith("/_metadata") for path in self.storage.snapshot()), 1, self.explain("old trash remains"))
+
     def test_a_cluster_with_the_same_id_on_an_unnamed_service_keeps_its_ha_files(self):
         stopped = self.checkpoint(f"{self.cp1}/{JOB_A}", 1)
         self.store_job(self.zookeeper, "orders", JOB_A, stopped)
@@ -436,11 +449,18 @@ class Notes(Evidence):
             self.check(self.retain_on_kubernetes(*self.daemon_options).code == 0, "the daemon does not satisfy the note")
             self.assert_intact(start)
 
-    def test_the_note_of_a_daemon_ends_with_its_snapshot(self):
-        self.checkpoint(f"{self.deep}/{JOB_A}", 2)
-        self.move_new_job(start := self.checkpoint(f"{self.deep}/{JOB_A}", 3), "holdfast")
-        shutil.rmtree(start)
-        self.check(self.retain_on_kubernetes().code == 0, "the note still applies")
+    def test_the_notes_of_an_import_outlast_the_claimed_checkpoint(self):
+        far = f"{self.storage.root}/teams2/b/checkpoints/{JOB_C}"
+        for home, to_holdfast in (f"{self.deep}/{JOB_A}", True), (far, True), (far, False):
+            self.reset()
+            self.checkpoint(f"{self.deep}/{JOB_A}", 2, [lent := self.state_file(f"{self.deep}/{JOB_A}/shared")])
+            self.move_new_job(start := self.checkpoint(home, 3, [lent]), "holdfast" if to_holdfast else self.zookeeper.location)
+            green = self.checkpoint(f"{self.cp2}/{JOB_B}", 4, [lent])
+            if not to_holdfast:
+                self.zookeeper.add("green", JOB_B, 4, flink_format.completed_checkpoint(4, self.uri(green), self.clock.now_ms(), True, files=[self.uri(lent)]), "1" * 12)
+            shutil.rmtree(start)
+            self.retain_on_kubernetes()
+            self.assert_intact(green)
 
     def test_the_note_of_a_daemon_outlasts_the_metadata_of_a_claimed_savepoint(self):
         lent = self.state_file(f"{self.deep}/{SAVEPOINT}")

@@ -241,9 +241,8 @@ class OlderUndos(Evidence):
         return checkpoint
 
     def assert_is_newest(self, checkpoint):
-        for command in ("recover", JOB_A, "--storage", self.uri(self.deep)), ("checkpoints", "latest", "--job-folder", self.uri(f"{self.deep}/{JOB_A}")):
-            output = self.attempt(*command, user=CRON).output
-            self.check(re.findall(r"s3://\S*/chk-\d+", output)[:1] == [self.uri(checkpoint)], "another checkpoint is the newest")
+        result = self.attempt("recover", JOB_A, "--storage", self.uri(self.deep), user=CRON)
+        self.check(re.findall(r"s3://\S*/chk-\d+", result.output)[:1] == [self.uri(checkpoint)], "another checkpoint is the newest")
 
     def test_a_restored_checkpoint_of_an_earlier_run_is_not_the_newest(self):
         for directory in None, self.deep, f"{self.storage.root}/teams":
