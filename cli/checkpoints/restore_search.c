@@ -274,6 +274,11 @@ static enum hf_status explain_absence(const struct search *s, struct hf_error *e
         return hf_error_set(
             err, HF_NOT_FOUND, "no checkpoint or savepoint%s%.100s was found in %.300s",
             s->is.name != NULL ? " of job " : "", hf_text_or(s->is.name, ""), s->directory);
+    if (hf_gc_is_location(cli->args[0]) && (hf_ha_sources_given(cli) || cli->opt.holdfast))
+        return hf_error_set(err, HF_NOT_FOUND,
+                            "no job '%.150s' is known. If %.150s is a directory, omit the options "
+                            "that name an HA service",
+                            name, cli->args[0]);
     const bool has_similar = s->is.similar[0] != '\0';
     return hf_error_set(err, HF_NOT_FOUND,
                         "no job '%.150s' is known%s%.150s%s%s%s. Search all namespaces with -A, or "

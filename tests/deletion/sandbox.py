@@ -134,7 +134,7 @@ class Sandbox:
     def _invocation(self, arguments: Sequence[str], fault: Fault | None, user: str, confirm: bool) -> tuple[Sequence[str], dict[str, str]]:
         if confirm and " ".join(arguments).startswith(_CONFIRMING) and "--dry-run" not in arguments:
             arguments = [*arguments, "--yes"]
-        if self.storage.is_remote and arguments[0] in _CONFIGURED + ("checkpoints",) * (self.storage.scheme == "hdfs"):
+        if self.storage.is_remote and arguments[0] in _CONFIGURED + ("checkpoints", "prune") * (self.storage.scheme == "hdfs"):
             arguments = [*arguments, "--config", self._storage_config]
         inherited = {name: value for name, value in self._environment.items() if (user, name) != (CRON, "HOLDFAST_ENDPOINT")}
         return arguments, {**inherited, "XDG_STATE_HOME": os.path.dirname(self.state_directory(user)), **(fault.environment() if fault else {})}

@@ -323,6 +323,11 @@ class Operators(Evidence):
         self.prepare(*sweep, "--sole")
         self.assert_deleted(jar)
 
+    def test_recover_explains_a_directory_with_an_ha_service(self):
+        checkpoint = self.checkpoint(f"{self.cp1}/{JOB_A}", 1)
+        self.assertIn("omit the options", self.attempt("recover", self.cp1, *self.kubernetes.options).output)
+        self.assertIn(checkpoint, self.prepare("recover", self.cp1).output)
+
     def test_also_follows_symbolic_links(self):
         linked, of_linked_job = (self.checkpoint(f"{self.cp1}/{job}", 1) for job in (JOB_A, JOB_B))
         kept = f"{self.sandbox.work}/kept"
