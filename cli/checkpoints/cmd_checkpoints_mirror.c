@@ -119,6 +119,11 @@ static enum hf_status report_job(struct mirroring *m, size_t index, json_t *entr
     if (status == HF_OK)
         status = hf_cli_mirror_job_require_sole(&m->jobs, index, &err);
     report_problem(&err, &mirrored->reported);
+    if (status == HF_OK && work->has_garbage && !m->cli->opt.follow)
+        hf_cli_warn(
+            "the HA services answer slowly, so expired files in the mirror of %s were left for the "
+            "next run",
+            job.directory);
     if (work->doubt.status == HF_CONFLICT && work->has_published && !mirrored->has_doubted)
         hf_cli_warn("%s", work->doubt.text);
     mirrored->has_doubted |= work->doubt.status == HF_CONFLICT && work->has_published;

@@ -70,8 +70,6 @@ struct run {
     bool is_checked;
     /* The cleanup has found the newest restore point unusable. */
     bool needs_repair;
-    /* The cleanup has left files for the next call. */
-    bool has_garbage;
     struct hf_mirror_choice choice;
     /* Of the attempt in progress. */
     const struct hf_source_metadata *metadata;
@@ -786,11 +784,11 @@ static void clean(struct run *r)
     }
     const struct hf_mirror_point *newest = hf_mirror_series_newest(&r->series);
     const struct hf_mirror_retention retention = retention_of(r);
-    r->has_garbage = !hf_mirror_clean(&r->series, r->job, &retention, &m->deleter, &m->teams,
-                                      &m->claimants, r->state);
+    r->state->work.has_garbage = !hf_mirror_clean(&r->series, r->job, &retention, &m->deleter,
+                                                  &m->teams, &m->claimants, r->state);
     r->needs_repair = newest != hf_mirror_series_newest(&r->series);
     /* A resumed cleanup would not know the faults. */
-    r->state->work.has_deferred = r->has_garbage && json_object_size(r->faults) == 0;
+    r->state->work.has_deferred = r->state->work.has_garbage && json_object_size(r->faults) == 0;
     report(r);
 }
 
@@ -884,7 +882,7 @@ enum hf_status hf_mirror_run(struct hf_mirror *m, const struct hf_mirror_job *jo
     const bool may_appear =
         status == HF_CORRUPT && p.newest.completed_ms + FILES_APPEAR_MS > hf_clock_wall_ms();
     if (!p.is_settled && is_final && !may_appear && r.is_current && !r.needs_repair &&
-        !r.has_garbage) {
+        !state->work.has_garbage) {
         identify_round(&r, &p.newest, state->settled);
         state->settled_at_ms = hf_clock_now_ms();
         state->settled_as = p.outcome;

@@ -112,7 +112,9 @@ struct hf_mirror_state {
         /* Checkpoints that the job deleted before they were copied. */
         uint64_t skipped;
         uint64_t points_deleted, files_deleted, bytes_deleted;
-        /* Deletions wait for newer roots; see hf_mirror_resume_cleanup. */
+        /* Deletions wait for newer roots. */
+        bool has_garbage;
+        /* hf_mirror_resume_cleanup can continue them. */
         bool has_deferred;
         /* Why the cleanup failed, or kept files that may be unused. The call still succeeds. */
         struct hf_error cleanup;

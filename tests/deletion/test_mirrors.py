@@ -450,6 +450,20 @@ class JobsFromMirrors(MirrorScenario):
         self.assert_deleted(*expiring)
         self.assertEqual((result.output.count("Copied checkpoint 2"), result.output.count("Deleted 1 restore point(s) and 1 file(s)")), (30, 30))
 
+    def test_one_call_reports_a_cleanup_that_it_leaves_to_the_next(self):
+        for number in 1, 2:
+            for job in range(30):
+                self.complete(number, job=f"{self.cp1}/{job + 1:032x}")
+            self.prepare(*self.line(keep=2))
+        for point in self.points()[1::2]:
+            self.storage.write(f"{point}/_metadata", bytes(os.path.getsize(f"{point}/_metadata")))
+        server = self.kubernetes.api.server
+        self.addCleanup(setattr, server, "before_request", None)
+        server.before_request = lambda request: self.clock.advance(monotonic=request.path.endswith("/configmaps"))
+        for is_left in True, False:
+            output = self.prepare(*self.line(), "--kubernetes", "-A").output
+            self.assertEqual(("left for the next run" in output, any("Z-1-" in point for point in self.points())), (is_left, is_left))
+
     def slowly_mirrored_job(self, load_s):
         """Each load of the roots takes this simulated time."""
         self.sandbox.reset({"mirror.target": self.to, "mirror.clusters": "default/blue", "mirror.keep": "1", "orphans.interval": "1d", "orphans.watch": "false",
