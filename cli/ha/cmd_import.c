@@ -28,7 +28,7 @@ struct command {
     const struct hf_evidence *seen;
     /* The target has the HA metadata. */
     bool is_written;
-    /* A readable directory has refused the note that protects the jobs' files. */
+    /* A note that protects the jobs' files could not be written. */
     bool lacks_note;
 };
 
@@ -307,6 +307,12 @@ static int import_write(struct command *c, const char *warning)
         return hf_cli_fail(&err);
     if (t->cli->opt.dry_run)
         verify_dry_run(c);
+    /* With --with-files, the import may have yet to create the directories. */
+    if (t->cli->opt.move && !t->cli->opt.with_files &&
+        hf_import_check_lenders(&t->import, &err) != HF_OK)
+        hf_cli_warn(
+            "%s, so no note can protect the jobs' files there, and --move will exit with code 8",
+            err.text);
     if (!hf_import_target_confirm(t, "Import", warning, &code))
         return code != 0 ? code : report(c, "planned");
     if (note_plan(c, &err) != HF_OK)
@@ -611,11 +617,12 @@ const struct hf_cli_command hf_command_import = {
                   "Show what the import would write"},
                  {"import --from zookeeper:zk1:2181 --to holdfast --cluster-id orders --move",
                   "Move a cluster from ZooKeeper HA to Holdfast"}},
-    .exits = {{4, "the archive or the source cluster does not exist"},
-              {5, "the cluster may be running, or the target has other HA state"},
-              {8,
-               "a result store, a job's JARs or rewritten paths were not checked; with --undo, a "
-               "job at the import's source. Also if --move is complete, but was denied the note "
-               "that protects the checkpoints"},
-              {10, "the archive is corrupt, or an imported job is not restorable"}},
+    .exits =
+        {{4, "the archive or the source cluster does not exist"},
+         {5, "the cluster may be running, or the target has other HA state"},
+         {8,
+          "a result store, a job's JARs or rewritten paths were not checked; with --undo, a "
+          "job at the import's source. Also if --move is complete, but could not leave the note "
+          "that protects the checkpoints"},
+         {10, "the archive is corrupt, or an imported job is not restorable"}},
 };

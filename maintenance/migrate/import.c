@@ -328,10 +328,15 @@ static enum hf_status plan_restore_path(struct hf_import *m, const json_t *from,
     char uri[HF_GC_FILES_PATH_MAX];
     enum hf_status status = plan_metadata(m, directory, metadata, NULL, uri, err);
 
-    if (status == HF_OK && (json_is_integer(metadata) || strcmp(uri, directory) != 0) &&
-        json_object_set_new(job, "restore_path", json_string(uri)) != 0)
-        status = no_memory(err);
-    return status;
+    if (status != HF_OK)
+        return status;
+    if (json_object_get(m->plan, "unread_paths") == NULL)
+        json_object_set_new(m->plan, "unread_paths", json_object());
+    const int result = json_is_integer(metadata) || strcmp(uri, directory) != 0
+                           ? json_object_set_new(job, "restore_path", json_string(uri))
+                           : json_object_set_new(json_object_get(m->plan, "unread_paths"),
+                                                 hf_json_text(job, "id"), json_string_nocheck(uri));
+    return result == 0 ? HF_OK : no_memory(err);
 }
 
 static enum hf_status refuse_legacy(struct hf_error *err)

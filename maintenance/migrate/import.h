@@ -79,6 +79,7 @@ struct hf_import {
     /* The plan says what the import writes. hf_import_open makes it:
      *
      *   files         [{file, how, copy, uri, size, sha256, made, replaced, shared}]
+     *   unread_paths  {job ID: restore path that the export could not read}; optional
      *   jobs          [{id, name, plan, counter, restore, claims, restore_path,
      *                 checkpoints: as in the archive, with entry, wrong_paths, corrected}]
      *   applications  [{id, plan}]
@@ -183,10 +184,12 @@ void hf_import_verify_plan(struct hf_import *m);
 /* Writes the files that are missing and the listing (import_listing.h), and calls hf_import_verify_target. */
 HF_MUST_USE enum hf_status hf_import_write_files(struct hf_import *m, struct hf_error *err);
 /* Call afterwards. Leaves a note in each directory that a job references from elsewhere. Returns the
- * first failure, and still writes the other notes. Sets `impossible` instead if a directory cannot be read
- * from here or is in a mirror. `store_id` identifies a target on Holdfast, or is "". */
+ * first failure, and still writes the other notes. Sets `impossible` instead if Holdfast has no driver
+ * for a directory's storage. `store_id` identifies a target on Holdfast, or is "". */
 HF_MUST_USE enum hf_status hf_import_note_loans(const struct hf_import *m, const char *store_id,
                                                 struct hf_error *impossible, struct hf_error *err);
+/* Predicts such a failure as far as reading can. Changes nothing. */
+HF_MUST_USE enum hf_status hf_import_check_lenders(const struct hf_import *m, struct hf_error *err);
 /* With is_return: creates the checkpoint objects that have been deleted since the export. */
 HF_MUST_USE enum hf_status hf_import_return_objects(struct hf_import *m, struct hf_error *err);
 /* The run that replaces a file. Its ID follows from the new content, so the note and the archive

@@ -3,6 +3,7 @@
 #include "maintenance/migrate/import.h"
 
 #include "backends/common/json_buf.h"
+#include "backends/registry.h"
 #include "base/mutant.h"
 #include "base/text.h"
 #include "maintenance/migrate/archived_checkpoint.h"
@@ -19,6 +20,13 @@ static const char *ha_file_of(const struct hf_import *m, const json_t *job,
 {
     return hf_text_or(hf_json_text(hf_import_planned(m, checkpoint, "entry"), "uri"),
                       hf_json_text(hf_import_planned(m, job, "plan"), "uri"));
+}
+
+static const char *restore_path_of(const struct hf_import *m, const json_t *job)
+{
+    return hf_text_or(
+        hf_json_text(job, "restore_path"),
+        hf_json_text(json_object_get(m->plan, "unread_paths"), hf_json_text(job, "id")));
 }
 
 /* The loans of one snapshot to the target: the directory of the cluster's HA files, or the daemon. */
@@ -57,7 +65,7 @@ static enum hf_status add_snapshot(const struct hf_import *m, const json_t *job,
                                    struct hf_error *err)
 {
     const char *directory =
-        checkpoint != NULL ? hf_archived_directory(checkpoint) : hf_json_text(job, "restore_path");
+        checkpoint != NULL ? hf_archived_directory(checkpoint) : restore_path_of(m, job);
     json_auto_t *own = json_object();
     struct borrowing b = {.loans = own, .has_failed = own == NULL};
     const struct hf_references_options options = {
@@ -93,19 +101,6 @@ static enum hf_status add_snapshot(const struct hf_import *m, const json_t *job,
                : status;
 }
 
-/* The cleanup of a mirror reads no notes. */
-static enum hf_status find_restore_point(void *impossible, const json_t *job, const char *directory,
-                                         struct hf_error *err)
-{
-    const char *series = strstr(directory, "/mirror-");
-
-    (void)job;
-    (void)err;
-    if (series != NULL && strstr(series, "/point-") != NULL)
-        hf_error_set(impossible, HF_INVALID, "%.300s is in a mirror", directory);
-    return HF_OK;
-}
-
 static enum hf_status find_loans(const struct hf_import *m, const char *store_id, json_t *loans,
                                  struct hf_error *err)
 {
@@ -113,6 +108,8 @@ static enum hf_status find_loans(const struct hf_import *m, const char *store_id
     const json_t *job;
     size_t i;
 
+    if (loans == NULL)
+        return hf_error_set(err, HF_NO_MEMORY, "out of memory");
     json_array_foreach(json_object_get(m->plan, "jobs"), i, job)
     {
         const json_t *checkpoints = json_object_get(job, "checkpoints");
@@ -143,6 +140,43 @@ static bool is_readable(const struct hf_import *m, const char *directory)
     return is_found;
 }
 
+/* No host can write a note to a storage that has no driver, and none cleans it up by that URI. */
+static bool has_driver(const struct hf_import *m, const char *uri)
+{
+    const struct hf_config *config = m->places->config;
+
+    return (config != NULL ? hf_registry_find_storage(uri, config) : hf_registry_find(uri)) != NULL;
+}
+
+static enum hf_status refuse_restore_point(void *plan, const json_t *job, const char *directory,
+                                           struct hf_error *err)
+{
+    const char *series = strstr(directory, "/mirror-");
+
+    if (series == NULL || strstr(series, "/point-") == NULL ||
+        hf_export_has_ended(plan, job, false))
+        return HF_OK;
+    return hf_error_set(err, HF_INVALID, "%.300s is in a mirror, whose cleanup reads no notes",
+                        directory);
+}
+
+enum hf_status hf_import_check_lenders(const struct hf_import *m, struct hf_error *err)
+{
+    json_auto_t *loans = json_object();
+    const char *lender;
+    json_t *unused;
+
+    const enum hf_status status = find_loans(m, "", loans, err);
+    if (status != HF_OK)
+        return status;
+    json_object_foreach(loans, lender, unused)
+    {
+        if (has_driver(m, lender) && !is_readable(m, lender))
+            return hf_error_set(err, HF_UNAVAILABLE, "%.300s cannot be read from here", lender);
+    }
+    return hf_import_each_checkpoint(m->plan, refuse_restore_point, m->plan, err);
+}
+
 enum hf_status hf_import_note_loans(const struct hf_import *m, const char *store_id,
                                     struct hf_error *impossible, struct hf_error *err)
 {
@@ -152,11 +186,8 @@ enum hf_status hf_import_note_loans(const struct hf_import *m, const char *store
     json_t *borrowers;
     json_t *unused;
 
-    if (loans == NULL)
-        return hf_error_set(err, HF_NO_MEMORY, "out of memory");
     enum hf_status status =
         HF_MUTANT(import_leaves_no_note) ? HF_OK : find_loans(m, store_id, loans, err);
-    (void)!hf_import_each_checkpoint(m->plan, find_restore_point, impossible, err);
     json_object_foreach(loans, lender, borrowers)
     {
         json_object_foreach(borrowers, borrower, unused)
@@ -166,11 +197,12 @@ enum hf_status hf_import_note_loans(const struct hf_import *m, const char *store
                 hf_borrower_note_add(m->places, lender, borrower, false, &why);
             if (status != HF_OK || noted == HF_OK)
                 continue;
-            if (is_readable(m, lender))
+            if (has_driver(m, lender))
                 status = hf_error_set(err, noted, "%s", why.text);
             else
                 hf_error_set(impossible, noted, "%s", why.text);
         }
     }
-    return status;
+    return status == HF_OK ? hf_import_each_checkpoint(m->plan, refuse_restore_point, m->plan, err)
+                           : status;
 }
