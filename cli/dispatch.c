@@ -15,6 +15,7 @@
 #include "cli/commands.h"
 #include "cli/common/contexts.h"
 #include "cli/common/installation.h"
+#include "cli/common/settings.h"
 #include "cli/common/table.h"
 #include "cli/common/progress.h"
 #include "cli/common/watch.h"
@@ -23,6 +24,7 @@
 #include "cli/ha/undo_owners.h"
 #include "cli/help.h"
 #include "cli/usage.h"
+#include "maintenance/executor/original_times.h"
 
 #include <errno.h>
 #include <getopt.h>
@@ -149,6 +151,9 @@ static int run_line(struct hf_cli *cli, int argc, char **argv, bool check_only)
     }
     if (status != HF_OK)
         return hf_cli_fail(&err);
+    char state_dir[HF_GC_FILES_PATH_MAX];
+    if (hf_cli_state_dir(cli, state_dir, NULL) == HF_OK)
+        hf_original_times_use_state_dir(state_dir);
     hf_cli_progress_start(cli);
     int (*run)(struct hf_cli *) = hf_cli_is_undo(cli) ? hf_cli_undo_with_owners : cli->command->run;
     int code = cli->opt.watch ? hf_cli_watch(cli, run) : hf_undo_archives_run(cli, run);

@@ -5,6 +5,7 @@
 #include "cli/common/list.h"
 #include "cli/common/output.h"
 #include "cli/common/settings.h"
+#include "maintenance/executor/local_place.h"
 #include "maintenance/executor/plan_file.h"
 #include "maintenance/sweep/target.h"
 #include "maintenance/usage/report.h"

@@ -9,6 +9,7 @@
 #include "cli/common/output.h"
 #include "cli/common/settings.h"
 #include "maintenance/executor/history.h"
+#include "maintenance/executor/local_place.h"
 #include "maintenance/storage/concurrent.h"
 #include "maintenance/storage/files_by_uri.h"
 #include "maintenance/storage/files_object.h"

@@ -4,6 +4,7 @@
 #include "daemon/gc/collect_pass.h"
 #include "daemon/gc/root_loader.h"
 #include "daemon/tasks/cluster_rules.h"
+#include "maintenance/executor/original_times.h"
 #include "maintenance/storage/files_object.h"
 
 #include <string.h>
@@ -41,6 +42,7 @@ static void pass_run(const struct hf_collect_request *head, struct hf_wire *requ
     if (!head->keeps_marks)
         hf_collect_tasks_free(&marked);
     memcpy(shared.state_dir, head->state_dir, sizeof shared.state_dir);
+    hf_original_times_use_state_dir(shared.state_dir);
     while (hf_wire_has_more(request))
         task_read(request, &pass);
     if (hf_wire_is_good(request) && pass.count > 0)

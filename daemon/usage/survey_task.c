@@ -6,6 +6,7 @@
 #include "daemon/gc/collect_task.h"
 #include "daemon/gc/root_loader.h"
 #include "daemon/usage/known_jobs.h"
+#include "maintenance/executor/original_times.h"
 #include "maintenance/sweep/claims.h"
 #include "maintenance/executor/history.h"
 #include "maintenance/usage/report.h"
@@ -396,6 +397,7 @@ static void survey_run(struct hf_slot *slot, struct hf_wire *request, struct hf_
     HF_WIRE(request, task.order);
     if (!hf_wire_is_good(request))
         return;
+    hf_original_times_use_state_dir(task.order.state_dir);
     retention_set(&task);
     survey(&task);
     if (has_work(&task))

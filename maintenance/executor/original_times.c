@@ -3,6 +3,7 @@
 #include "backends/common/json_buf.h"
 #include "base/memory.h"
 #include "base/mutant.h"
+#include "maintenance/executor/local_place.h"
 #include "maintenance/executor/plan_file.h"
 #include "maintenance/storage/denial.h"
 #include "maintenance/storage/files_folder.h"
@@ -10,9 +11,17 @@
 
 #include <inttypes.h>
 #include <string.h>
+#include <unistd.h>
 
 /* Only an undo of an older version outdates the cached plans of a directory. */
 enum { CACHE_MS = 10 * 60 * 1000 };
+
+static char state_directory[HF_GC_FILES_PATH_MAX];
+
+void hf_original_times_use_state_dir(const char *path)
+{
+    snprintf(state_directory, sizeof state_directory, "%s", path);
+}
 
 void hf_original_times_release(struct hf_original_times *times)
 {
@@ -136,6 +145,21 @@ static enum hf_status take_undos(struct hf_original_times *times, struct reading
                : hf_error_set(err, HF_NO_MEMORY, "out of memory");
 }
 
+/* Sets the `.holdfast` beside a directory. Returns whether the state directory has its local part. */
+static bool place_store(struct hf_gc_store *store, struct hf_gc_files *files, const char *directory)
+{
+    char uri[HF_GC_FILES_PATH_MAX];
+    char place[HF_GC_FILES_PATH_MAX];
+    const bool has_place =
+        hf_gc_path(uri, NULL, "%s%s", hf_files_object_uri(files), directory + 1) == HF_OK &&
+        hf_gc_target_place(uri, state_directory, place, NULL) == HF_OK;
+
+    if (has_place)
+        hf_gc_store_init(store, place);
+    hf_gc_store_attach(store, files, directory);
+    return has_place && access(store->folder, R_OK | X_OK) == 0;
+}
+
 /* A run for any directory above the job may have deleted the checkpoint. */
 static enum hf_status find_undos(struct hf_original_times *times, const char *metadata,
                                  json_t *undos, struct hf_error *err)
@@ -151,15 +175,16 @@ static enum hf_status find_undos(struct hf_original_times *times, const char *me
     *strrchr(directory, '/') = '\0';
     hf_concurrent_lock(&times->reading);
     for (char *slash; status == HF_OK && (slash = strrchr(directory, '/')) != NULL;) {
-        hf_gc_store_attach(&r->store, times->notes.files, directory);
+        const bool has_local = place_store(&r->store, times->notes.files, directory);
         *slash = '\0';
-        if (!hf_gc_chk_parse(HF_BYTES_OF_STRING(slash + 1), &id) &&
+        if (hf_gc_chk_parse(HF_BYTES_OF_STRING(slash + 1), &id))
+            continue;
+        if (has_local)
+            status = take_undos(times, r, true, metadata, undos, err);
+        r->store.folder[0] = '\0';
+        if (status == HF_OK &&
             (times->may_have_plans == NULL || times->may_have_plans(times->arg, directory)))
             status = take_undos(times, r, false, metadata, undos, err);
-    }
-    if (status == HF_OK && times->store != NULL && times->store->folder[0] != '\0') {
-        r->store = *times->store;
-        status = take_undos(times, r, true, metadata, undos, err);
     }
     hf_concurrent_unlock(&times->reading);
     return status;

@@ -9,16 +9,17 @@
 #define HF_MAINTENANCE_EXECUTOR_ORIGINAL_TIMES_H
 
 #include "gc/sweep/checkpoints.h"
-#include "maintenance/executor/work_dir.h"
 #include "maintenance/storage/concurrent.h"
 #include "maintenance/storage/restored_times.h"
+
+/* Sets the state directory of this process, which has the only copy of the oldest versions' plans. No
+ * other call may be in progress. */
+void hf_original_times_use_state_dir(const char *path);
 
 /* Only `notes.files` is required. Concurrent tasks may share an instance. */
 struct hf_original_times {
     /* `notes.denied` also covers a plan that cannot be read. */
     struct hf_restored_times notes;
-    /* Its state directory has the only copy of the oldest versions' plans. */
-    const struct hf_gc_store *store;
     /* The caller's listing has shown no note. */
     bool has_no_notes;
     /* An HA source lists the checkpoints, so their order does not justify reading plans. */

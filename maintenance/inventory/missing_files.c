@@ -5,6 +5,7 @@
 #include "base/text.h"
 #include "maintenance/copy/copy.h"
 #include "maintenance/copy/source_guard.h"
+#include "maintenance/executor/local_place.h"
 #include "maintenance/executor/put_back.h"
 #include "maintenance/inventory/trash.h"
 #include "maintenance/mirror/plan.h"

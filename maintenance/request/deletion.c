@@ -7,6 +7,7 @@
 #include "maintenance/executor/original_times.h"
 #include "maintenance/request/request.h"
 #include "maintenance/roots/locations.h"
+#include "maintenance/storage/denial.h"
 #include "maintenance/sweep/target_roots.h"
 #include "maintenance/selection/selection.h"
 
@@ -101,17 +102,22 @@ static enum hf_status check_unexplained(const struct hf_deletion_request *reques
         cluster);
 }
 
-/* The end of the checkpoint's job says nothing about an application that waits to restore it. */
-static enum hf_status check_yarn(const struct hf_deletion_request *request,
-                                 struct hf_gc_evidence *evidence, struct hf_error *err)
+/* The state of the checkpoint's job says nothing about another job or a YARN application that waits to
+ * restore it. */
+static enum hf_status check_borrowers(const struct hf_deletion_request *request,
+                                      struct hf_gc_evidence *evidence, struct hf_error *err)
 {
-    if (evidence->stored == NULL || !hf_services_lack_yarn(&evidence->roots.services))
+    if (evidence->stored == NULL)
         return HF_OK;
-    (void)!hf_stored_roots_search(evidence->stored, request->target->uri, HF_STORED_JOB,
-                                  &(struct hf_error){0});
+    struct hf_error failure = {0};
+    failure.status =
+        hf_stored_roots_search(evidence->stored, request->target->uri, HF_STORED_JOB, &failure);
+    if (failure.status != HF_OK && !hf_storage_is_denial(&failure))
+        return hf_error_set(err, failure.status, "%s", failure.text);
     const struct hf_error *why = &hf_stored_roots_extent(evidence->stored)->yarn;
-    return why->status == HF_OK ? HF_OK
-                                : hf_error_set(err, why->status, "not checked: %s", why->text);
+    if (why->status != HF_OK && hf_services_lack_yarn(&evidence->roots.services))
+        return hf_error_set(err, why->status, "not checked: %s", why->text);
+    return hf_stored_roots_check_borrowers(evidence->stored, request->job, request->uri, err);
 }
 
 static enum hf_status look(const struct hf_deletion_request *request, uint64_t *out_written_ms,
@@ -127,8 +133,7 @@ static enum hf_status look(const struct hf_deletion_request *request, uint64_t *
     request->target->removes_last = own != NULL && there.count == 1;
     if (status == HF_OK)
         status = hf_original_times_apply(
-            (struct hf_original_times){.notes.files = request->target->sweep.files,
-                                       .store = &request->target->store},
+            (struct hf_original_times){.notes.files = request->target->sweep.files},
             request->target->roots[0], &there, err);
     *out_is_newest = may_be_newest(&there, request->job, request->id);
     if (status == HF_OK && own == NULL)
@@ -194,6 +199,6 @@ enum hf_status hf_deletion_prepare(const struct hf_deletion_request *request,
     if (status == HF_OK)
         status = check_unexplained(request, evidence, err);
     if (status == HF_OK)
-        status = check_yarn(request, evidence, err);
+        status = check_borrowers(request, evidence, err);
     return status == HF_OK ? hf_gc_target_ready(target, err) : status;
 }

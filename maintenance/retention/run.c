@@ -6,6 +6,7 @@
 #include "base/date.h"
 #include "base/mutant.h"
 #include "base/yarn.h"
+#include "maintenance/executor/local_place.h"
 #include "maintenance/executor/nested_directories.h"
 #include "maintenance/executor/plan_file.h"
 #include "maintenance/executor/plan_readers.h"

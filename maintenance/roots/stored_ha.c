@@ -358,6 +358,9 @@ static bool note_pointer(struct hf_stored_roots *stored, const struct ha_path *h
 
     if (json_object_set_nocheck(stored->pointed, directory, cluster) != 0)
         return false;
+    if ((ha->kind == JOB_GRAPH || (owner[0] != '\0' && strcmp(ha->job, owner) != 0)) &&
+        json_object_set_nocheck(stored->borrowed, directory, cluster) != 0)
+        return false;
     if (ha->kind != JOB_GRAPH)
         return json_object_set_nocheck(stored->retained, hf_uri_parse(directory).path, cluster) ==
                0;

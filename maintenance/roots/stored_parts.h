@@ -30,6 +30,8 @@ struct hf_stored_roots {
     struct hf_roots notes;
     /* Why a note could not be followed, by the lender's job ID. */
     json_t *unfollowed;
+    /* The same without the notes that name a daemon. */
+    json_t *unreached;
     json_t *loans;
     /* What the sources list (stored_ha.c), and the cluster of each unexplained job ID. */
     bool reads_ha;
@@ -39,6 +41,8 @@ struct hf_stored_roots {
     json_t *unexplained_by_flink;
     /* The cluster, by the URI of each checkpoint that an unexplained file points to. */
     json_t *pointed;
+    /* Those of them that are a restore path, or a checkpoint of another job than the directory's. */
+    json_t *borrowed;
     /* The restore paths of unexplained job graphs, as {job ID in the path: {URI: true}}. */
     json_t *restored;
     /* The same by path, and without the restore paths of job graphs. */

@@ -32,18 +32,21 @@ struct hf_stored_roots *hf_stored_roots_new(const struct hf_stored_options *opti
     hf_gc_refs_init(&stored->noted, SIZE_MAX);
     stored->sums = json_object();
     stored->unfollowed = json_object();
+    stored->unreached = json_object();
     stored->loans = json_object();
     stored->known = json_object();
     stored->unexplained = json_object();
     stored->unexplained_by_flink = json_object();
     stored->pointed = json_object();
+    stored->borrowed = json_object();
     stored->restored = json_object();
     stored->retained = json_object();
     stored->corrupt = json_object();
-    if (stored->unfollowed != NULL && stored->loans != NULL && stored->sums != NULL &&
-        stored->known != NULL && stored->unexplained != NULL &&
+    if (stored->unfollowed != NULL && stored->unreached != NULL && stored->loans != NULL &&
+        stored->sums != NULL && stored->known != NULL && stored->unexplained != NULL &&
         stored->unexplained_by_flink != NULL && stored->pointed != NULL &&
-        stored->restored != NULL && stored->retained != NULL && stored->corrupt != NULL)
+        stored->borrowed != NULL && stored->restored != NULL && stored->retained != NULL &&
+        stored->corrupt != NULL)
         return stored;
     hf_stored_roots_free(stored);
     return NULL;
@@ -66,9 +69,11 @@ void hf_stored_roots_forget(struct hf_stored_roots *stored)
     hf_stored_roots_repeat(stored);
     json_object_clear(stored->sums);
     json_object_clear(stored->unfollowed);
+    json_object_clear(stored->unreached);
     json_object_clear(stored->unexplained);
     json_object_clear(stored->unexplained_by_flink);
     json_object_clear(stored->pointed);
+    json_object_clear(stored->borrowed);
     json_object_clear(stored->restored);
     json_object_clear(stored->retained);
     json_object_clear(stored->corrupt);
@@ -84,11 +89,13 @@ void hf_stored_roots_free(struct hf_stored_roots *stored)
     hf_gc_refs_release(&stored->explained);
     json_decref(stored->sums);
     json_decref(stored->unfollowed);
+    json_decref(stored->unreached);
     json_decref(stored->loans);
     json_decref(stored->known);
     json_decref(stored->unexplained);
     json_decref(stored->unexplained_by_flink);
     json_decref(stored->pointed);
+    json_decref(stored->borrowed);
     json_decref(stored->restored);
     json_decref(stored->retained);
     json_decref(stored->corrupt);
@@ -481,7 +488,8 @@ static bool may_be_in(const struct hf_stored_roots *stored, const char *checkpoi
     return result;
 }
 
-const char *hf_stored_roots_pointer(const struct hf_stored_roots *stored, const char *checkpoint)
+static const char *cluster_in(const struct hf_stored_roots *stored, json_t *pointers,
+                              const char *checkpoint)
 {
     char spelled[HF_GC_FILES_PATH_MAX];
     char parent[HF_GC_FILES_PATH_MAX];
@@ -491,13 +499,36 @@ const char *hf_stored_roots_pointer(const struct hf_stored_roots *stored, const 
     if (!hf_location_spell(HF_BYTES_OF_STRING(checkpoint), spelled))
         return NULL;
     hf_location_parent(spelled, parent);
-    json_object_foreach(stored->pointed, uri, cluster)
+    json_object_foreach(pointers, uri, cluster)
     {
         if (strcmp(hf_location_name(uri), hf_location_name(spelled)) == 0 &&
             may_be_in(stored, uri, parent))
             return json_string_value(cluster);
     }
     return NULL;
+}
+
+const char *hf_stored_roots_pointer(const struct hf_stored_roots *stored, const char *checkpoint)
+{
+    return cluster_in(stored, stored->pointed, checkpoint);
+}
+
+enum hf_status hf_stored_roots_check_borrowers(const struct hf_stored_roots *stored,
+                                               const char *job, const char *checkpoint,
+                                               struct hf_error *err)
+{
+    const char *cluster = cluster_in(stored, stored->borrowed, checkpoint);
+    const char *unreached = json_string_value(json_object_get(stored->unreached, job));
+
+    if (cluster != NULL)
+        return hf_error_set(
+            err, HF_CONFLICT,
+            "a job of cluster %.100s may start from this checkpoint, according to HA files that no "
+            "named HA service explains. Name its service. If the cluster has ended, first delete "
+            "its files with `holdfast gc run --ha-folder DIR --ended-cluster %.100s` and an HA "
+            "source",
+            cluster, cluster);
+    return unreached == NULL ? HF_OK : hf_error_set(err, HF_UNAVAILABLE, "%s", unreached);
 }
 
 json_t *hf_stored_roots_pointers(const struct hf_stored_roots *stored)

@@ -185,10 +185,11 @@ static enum hf_status note_unfollowed(struct hf_stored_roots *stored, const stru
     if (HF_MUTANT(stored_trusts_unread_notes))
         return HF_OK;
     hf_reference_index_add_unknown_loan(hf_stored_index(stored), note, why.text);
-    return json_object_set_new_nocheck(stored->unfollowed, note->job,
-                                       json_string_nocheck(why.text)) == 0
-               ? HF_OK
-               : HF_NO_MEMORY;
+    json_auto_t *text = json_string_nocheck(why.text);
+    if (hf_borrower_daemon(note->uri, (char[HF_BORROWER_ID_SIZE]){0}) == NULL &&
+        json_object_set_nocheck(stored->unreached, note->job, text) != 0)
+        return HF_NO_MEMORY;
+    return json_object_set_nocheck(stored->unfollowed, note->job, text) == 0 ? HF_OK : HF_NO_MEMORY;
 }
 
 static enum hf_status on_failure(void *arg, const char *directory, const struct hf_error *why)

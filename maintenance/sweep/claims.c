@@ -314,12 +314,10 @@ uint64_t hf_removals_find(struct hf_removals *removals, struct hf_gc_files *file
 
 /* The time in a plan may be that of an earlier undo. A time that cannot be checked releases no file. */
 uint64_t hf_removals_checkpoint_ms(const struct hf_removals *removals, struct hf_gc_files *files,
-                                   const struct hf_gc_store *store, const char *job_path)
+                                   const char *job_path)
 {
-    struct hf_original_times times = {.notes.files = files,
-                                      .store = store,
-                                      .may_have_plans = removals->may_have_plans,
-                                      .arg = removals->arg};
+    struct hf_original_times times = {
+        .notes.files = files, .may_have_plans = removals->may_have_plans, .arg = removals->arg};
     struct hf_error ignored;
     const char *checkpoint;
     const json_t *planned;

@@ -57,7 +57,7 @@ uint64_t hf_removals_find(struct hf_removals *removals, struct hf_gc_files *file
                           struct hf_gc_store *store, const char *job_path);
 /* Its checkpoint_ms, after hf_removals_find. Takes a listing in a bucket. */
 uint64_t hf_removals_checkpoint_ms(const struct hf_removals *removals, struct hf_gc_files *files,
-                                   const struct hf_gc_store *store, const char *job_path);
+                                   const char *job_path);
 /* A bucket gives a restored file a new time. Returns the time that an undone run has recorded for it, or
  * else its own. Only the plans that hf_removals_find has read count. */
 uint64_t hf_removals_original_ms(const struct hf_removals *removals, const char *job_path,

@@ -38,7 +38,6 @@ enum hf_status hf_gc_target_order(void *target, struct hf_gc_checkpoints *checkp
 {
     const struct hf_gc_target *own = target;
     const struct hf_original_times times = {.notes.files = own->sweep.files,
-                                            .store = &own->store,
                                             .skips_plans = own->sweep.listed_count > 0};
     const enum hf_status status =
         hf_original_times_apply(times, own->sweep.roots[0], checkpoints, err);

@@ -312,7 +312,6 @@ static void restore_times(const struct hf_gc_target *target)
     struct hf_gc_needs *needs = target->needs;
     struct hf_error *err = &needs->search_error;
     struct hf_original_times times = {.notes.files = target->sweep.files,
-                                      .store = &target->store,
                                       .skips_plans = needs->idle_since_ms == 0};
     char path[HF_GC_FILES_PATH_MAX];
 

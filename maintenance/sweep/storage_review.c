@@ -188,8 +188,8 @@ static const struct hf_claim_evidence *evidence_of(struct hf_storage_review *rev
         review->each_file(review->arg, take_evidence, review);
     }
     if (claims->unreferenced_ms > 0)
-        claims->removed.checkpoint_ms = hf_removals_checkpoint_ms(
-            review->removals, review->files, review->store, review->directories[0]);
+        claims->removed.checkpoint_ms =
+            hf_removals_checkpoint_ms(review->removals, review->files, review->directories[0]);
     claims->is_known = true;
     return claims;
 }

@@ -81,9 +81,4 @@ const char *hf_gc_target_path(const struct hf_gc_target *target, const char *uri
  * the lists to `sweep`. */
 HF_MUST_USE enum hf_status hf_gc_target_ready(struct hf_gc_target *target, struct hf_error *err);
 
-/* The local path beside which the store of a job's folder is kept: the folder itself,
- * or for a bucket a path below state_dir. `out` has HF_GC_FILES_PATH_MAX bytes. */
-HF_MUST_USE enum hf_status hf_gc_target_place(const char *uri, const char *state_dir, char *out,
-                                              struct hf_error *err);
-
 #endif

@@ -336,7 +336,6 @@ static enum hf_status date_all(struct listing *l, struct hf_error *err)
     const struct hf_surveying *s = l->s;
 
     l->times = (struct hf_original_times){.notes.files = s->is.files,
-                                          .store = s->options->store,
                                           .has_no_notes = !l->may_have_restored_times,
                                           .may_have_plans = may_have_plans,
                                           .arg = l};

@@ -1,4 +1,5 @@
 """Evidence on the storage keeps files, whichever HA sources a command names."""
+import glob
 import json
 import os
 import re
@@ -480,6 +481,43 @@ class Notes(Evidence):
         deletion = self.attempt("checkpoints", "delete", start, "--ended", user=CRON)
         self.check(deletion.code == UNAVAILABLE, "the deletion was not refused")
         self.assert_intact(start)
+
+    def test_the_ha_files_of_another_job_outweigh_the_end_of_the_lender(self):
+        for in_bucket, has_started, is_mounted in (False, False, True), (True, False, True), (False, True, True), (False, False, False):
+            with self.subTest(in_bucket=in_bucket, has_started=has_started, is_mounted=is_mounted):
+                self.reset(in_bucket=in_bucket)
+                older, start = (self.checkpoint(f"{self.deep}/{JOB_A}", number) for number in (2, 3))
+                if has_started:
+                    self.kubernetes.add("green", JOB_B, 3, flink_format.completed_checkpoint(3, self.uri(start), self.clock.now_ms(), True), "1" * 12)
+                self.move_new_job(start, self.zookeeper.location)
+                if not is_mounted:
+                    shutil.rmtree(self.storage.ha_directory)
+                    for note in glob.glob(f"{self.deep}/.holdfast/borrowers/*"):
+                        self.storage.write(note, b"/not/mounted/ha/green")
+                self.clock.advance(wall=2 * DAY)
+                codes = [self.attempt("checkpoints", "delete", self.uri(each), "--ended", user=CRON).code for each in (older, start)]
+                self.assert_intact(start)
+                self.assertEqual(codes, [0, CONFLICT] if is_mounted else [UNAVAILABLE] * 2, self.explain(""))
+
+    def test_the_ha_files_of_another_job_keep_an_old_checkpoint_of_a_running_job(self):
+        start = self.checkpoint(f"{self.cp1}/{JOB_A}", 1)
+        self.clock.advance(wall=2 * DAY)
+        PluginJob(self, "blue", JOB_A, self.cp1).complete(5)
+        self.move_new_job(start, self.zookeeper.location)
+        self.check(self.attempt("checkpoints", "delete", start).code == CONFLICT, "the deletion was not refused")
+        self.assert_intact(start)
+
+    def test_a_move_that_cannot_leave_a_note_is_announced_and_reported(self):
+        point = f"{self.storage.root}/mirror/mirror-{JOB_A}-{'1' * 16}/point-3"
+        for start in f"file:/not/mounted/{JOB_A}/chk-3", f"file:/not/mounted/{SAVEPOINT}", f"hdfs://unconfigured/flink/{JOB_A}/chk-3", f"file:{point}":
+            with self.subTest(start):
+                self.reset()
+                self.checkpoint(os.path.dirname(point), 3, name="point-3")
+                self.kubernetes.add("green", JOB_B, GRAPH, flink_format.job_graph("green", claims=start), "0" * 12)
+                move = "import", "--from", "kubernetes", "--to", "holdfast", "--cluster-id", "green", "--move"
+                planned, moved = self.prepare(*move, "--dry-run"), self.attempt(*move)
+                self.check(moved.code == UNAVAILABLE and "the move is complete" in moved.output, "the move hides the missing note")
+                self.assertIn("--move will exit with code 8", planned.output)
 
     def test_an_import_notes_a_claim_that_only_the_serialized_checkpoint_shows(self):
         lent = self.lender(self.deep)

@@ -252,6 +252,20 @@ class OlderUndos(Evidence):
             shutil.rmtree(f"{self.deep}/.holdfast/restored")
             self.assert_is_newest(newest)
 
+    def test_the_plan_may_be_only_in_the_state_directory(self):
+        """Version 0.2.0 wrote no plans to a bucket."""
+        for directory in None, f"{self.storage.root}/teams":
+            run = self.deleted(directory)
+            newest = self.later(2)
+            self.attempt("undo", run, "--folder", self.uri(directory or self.deep), user=CRON)
+            shutil.rmtree(f"{self.deep}/.holdfast/restored")
+            shutil.rmtree(f"{directory or self.deep}/.holdfast/plans")
+            mark, = glob.glob(f"{self.sandbox.state_directory(CRON)}/**/.holdfast/plans/{run}/undone", recursive=True)
+            os.utime(mark, (self.clock.now_ms() / 1000 + 1,) * 2)
+            self.assert_is_newest(newest)
+            mirrored = self.attempt("checkpoints", "mirror", self.uri(self.deep), self.uri(f"{self.storage.root}/mirror"), user=CRON)
+            self.assertRegex(mirrored.output, r"Copied checkpoint 2\b")
+
     def test_a_namesake_that_was_in_the_way_keeps_its_time(self):
         run = self.deleted()
         self.later(20)

@@ -8,6 +8,7 @@
  */
 #include "backends/tools/doctor_checks.h"
 #include "daemon/gc/collect_task.h"
+#include "maintenance/executor/local_place.h"
 #include "maintenance/storage/files_folder.h"
 #include "maintenance/storage/files_object.h"
 #include "maintenance/sweep/target.h"
