@@ -307,12 +307,11 @@ static int import_write(struct command *c, const char *warning)
         return hf_cli_fail(&err);
     if (t->cli->opt.dry_run)
         verify_dry_run(c);
-    /* With --with-files, the import may have yet to create the directories. */
-    if (t->cli->opt.move && !t->cli->opt.with_files &&
-        hf_import_check_lenders(&t->import, &err) != HF_OK)
+    if (hf_import_check_lenders(&t->import, &err) != HF_OK)
         hf_cli_warn(
-            "%s, so no note can protect the jobs' files there, and --move will exit with code 8",
-            err.text);
+            "%s. Without a note there, a cleanup that does not name the new HA service can delete "
+            "the jobs' files%s",
+            err.text, t->cli->opt.move ? ", and --move will exit with code 8" : "");
     if (!hf_import_target_confirm(t, "Import", warning, &code))
         return code != 0 ? code : report(c, "planned");
     if (note_plan(c, &err) != HF_OK)
@@ -378,7 +377,8 @@ static int report_source(const struct command *c, enum hf_status status, struct 
     hf_error_set(err, HF_UNAVAILABLE,
                  "the move is complete, and the cluster can start. But no note protects its "
                  "checkpoints from a cleanup that names only the old HA service. Add the new "
-                 "service to each context, cron job and daemon that cleans up their directory");
+                 "service to each context, cron job and daemon that cleans up their directory, or "
+                 "undo the import and repeat it with write access there");
     return hf_cli_fail(err);
 }
 

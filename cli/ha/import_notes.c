@@ -197,8 +197,8 @@ enum hf_status hf_import_files_find(const struct hf_gc_store *store,
                 json_object_set(out->inherited, uri, file);
         }
         if (needs)
-            (void)!hf_import_each_checkpoint(json_object_get(note, "plan"), need_checkpoint,
-                                             &(struct need){who, out->needed_below}, NULL);
+            (void)!hf_import_each_pointer(json_object_get(note, "plan"), need_checkpoint,
+                                          &(struct need){who, out->needed_below}, NULL);
         json_decref(who);
         json_decref(note);
     }

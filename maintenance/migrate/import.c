@@ -698,3 +698,20 @@ enum hf_status hf_import_each_checkpoint(const json_t *plan, hf_import_visit vis
     }
     return status;
 }
+
+enum hf_status hf_import_each_pointer(const json_t *plan, hf_import_visit visit, void *arg,
+                                      struct hf_error *err)
+{
+    enum hf_status status = hf_import_each_checkpoint(plan, visit, arg, err);
+    const json_t *job;
+    size_t i;
+
+    json_array_foreach(json_object_get(plan, "jobs"), i, job)
+    {
+        const char *directory =
+            hf_json_text(json_object_get(plan, "unread_paths"), hf_json_text(job, "id"));
+        if (status == HF_OK && directory[0] != '\0')
+            status = visit(arg, job, directory, err);
+    }
+    return status;
+}

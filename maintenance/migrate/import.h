@@ -166,11 +166,14 @@ bool hf_import_blob_uri(const struct hf_import *m, const char *storage, const ch
 /* False for a payload that Holdfast stores itself. */
 bool hf_import_is_file(const json_t *file);
 void hf_import_warn(struct hf_import *m, const char *format, ...) HF_PRINTF(2, 3);
-/* Visits the directory of each checkpoint and restore path of a plan. */
+/* Visits the directory of each checkpoint and restore path of a plan, except for "unread_paths". */
 typedef enum hf_status (*hf_import_visit)(void *arg, const json_t *job, const char *directory,
                                           struct hf_error *err);
 HF_MUST_USE enum hf_status hf_import_each_checkpoint(const json_t *plan, hf_import_visit visit,
                                                      void *arg, struct hf_error *err);
+/* The same with "unread_paths", for a visitor that does not access the storage. */
+HF_MUST_USE enum hf_status hf_import_each_pointer(const json_t *plan, hf_import_visit visit,
+                                                  void *arg, struct hf_error *err);
 
 /* Whether all files can be written. Changes nothing. HF_CONFLICT: another file is at
  * one of the places. HF_INVALID: only the archive says where a file goes, see `agreed`. */

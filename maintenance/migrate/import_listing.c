@@ -98,7 +98,7 @@ static json_t *listing_of(const struct hf_import *m)
         else
             add_parent(directories, uri);
     }
-    (void)!hf_import_each_checkpoint(m->plan, add_checkpoint, directories, NULL);
+    (void)!hf_import_each_pointer(m->plan, add_checkpoint, directories, NULL);
     hf_auto_free char *text = json_dumps(listing, JSON_COMPACT | JSON_SORT_KEYS);
     if (text == NULL)
         return NULL;

@@ -140,6 +140,20 @@ static bool is_readable(const struct hf_import *m, const char *directory)
     return is_found;
 }
 
+/* The import may have yet to create such a directory, and fails by itself if it cannot. */
+static bool is_written_to(const struct hf_import *m, const char *directory)
+{
+    const json_t *file;
+    size_t i;
+
+    json_array_foreach(json_object_get(m->plan, "files"), i, file)
+    {
+        if (hf_files_by_uri_is_below(m->places, directory, hf_json_text(file, "uri")))
+            return true;
+    }
+    return false;
+}
+
 /* No host can write a note to a storage that has no driver, and none cleans it up by that URI. */
 static bool has_driver(const struct hf_import *m, const char *uri)
 {
@@ -171,10 +185,10 @@ enum hf_status hf_import_check_lenders(const struct hf_import *m, struct hf_erro
         return status;
     json_object_foreach(loans, lender, unused)
     {
-        if (has_driver(m, lender) && !is_readable(m, lender))
+        if (has_driver(m, lender) && !is_readable(m, lender) && !is_written_to(m, lender))
             return hf_error_set(err, HF_UNAVAILABLE, "%.300s cannot be read from here", lender);
     }
-    return hf_import_each_checkpoint(m->plan, refuse_restore_point, m->plan, err);
+    return hf_import_each_pointer(m->plan, refuse_restore_point, m->plan, err);
 }
 
 enum hf_status hf_import_note_loans(const struct hf_import *m, const char *store_id,
@@ -203,6 +217,6 @@ enum hf_status hf_import_note_loans(const struct hf_import *m, const char *store
                 hf_error_set(impossible, noted, "%s", why.text);
         }
     }
-    return status == HF_OK ? hf_import_each_checkpoint(m->plan, refuse_restore_point, m->plan, err)
+    return status == HF_OK ? hf_import_each_pointer(m->plan, refuse_restore_point, m->plan, err)
                            : status;
 }
