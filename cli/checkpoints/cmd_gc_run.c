@@ -412,7 +412,8 @@ const struct hf_cli_command hf_command_checkpoints_delete = {
                   "Delete the restore points of an ended job"}},
     .exits = {{4, "the cluster, job or checkpoint does not exist"},
               {5,
-               "the checkpoint is pinned, retained or the newest of its job, a recorded HA service "
+               "the checkpoint is pinned, retained or the newest of its job, a job may start from "
+               "it, a recorded HA service "
                "is not named, restore points may be in use, or another run holds the lock"},
-              {8, "a source cannot be read"}},
+              {8, "a source, or HA files that may point to the checkpoint, cannot be read"}},
 };

@@ -7,7 +7,6 @@
 #include "maintenance/executor/original_times.h"
 #include "maintenance/request/request.h"
 #include "maintenance/roots/locations.h"
-#include "maintenance/storage/denial.h"
 #include "maintenance/sweep/target_roots.h"
 #include "maintenance/selection/selection.h"
 
@@ -109,15 +108,12 @@ static enum hf_status check_borrowers(const struct hf_deletion_request *request,
 {
     if (evidence->stored == NULL)
         return HF_OK;
-    struct hf_error failure = {0};
-    failure.status =
-        hf_stored_roots_search(evidence->stored, request->target->uri, HF_STORED_JOB, &failure);
-    if (failure.status != HF_OK && !hf_storage_is_denial(&failure))
-        return hf_error_set(err, failure.status, "%s", failure.text);
+    const enum hf_status status = hf_stored_roots_check_borrowers(
+        evidence->stored, request->target->uri, request->job, request->uri, err);
     const struct hf_error *why = &hf_stored_roots_extent(evidence->stored)->yarn;
     if (why->status != HF_OK && hf_services_lack_yarn(&evidence->roots.services))
         return hf_error_set(err, why->status, "not checked: %s", why->text);
-    return hf_stored_roots_check_borrowers(evidence->stored, request->job, request->uri, err);
+    return status;
 }
 
 static enum hf_status look(const struct hf_deletion_request *request, uint64_t *out_written_ms,
@@ -194,11 +190,11 @@ enum hf_status hf_deletion_prepare(const struct hf_deletion_request *request,
         is_newest = hf_selection_names(&evidence->storages, request->job, target->uri, request->id);
     if (status == HF_OK)
         status = check_failsafe(request, &evidence->roots, err);
+    if (status == HF_OK)
+        status = check_borrowers(request, evidence, err);
     if (status == HF_OK && is_newest)
         status = check_newest(request, written_ms, err);
     if (status == HF_OK)
         status = check_unexplained(request, evidence, err);
-    if (status == HF_OK)
-        status = check_borrowers(request, evidence, err);
     return status == HF_OK ? hf_gc_target_ready(target, err) : status;
 }

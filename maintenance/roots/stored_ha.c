@@ -432,7 +432,7 @@ static enum hf_status read_file(struct hf_stored_roots *stored, const char *uri,
         (is_required || !hf_storage_is_denial(&why) || is_in_configured_root(stored, uri)))
         hf_stored_note_unread(stored, uri, &why);
     else if (has_failed)
-        hf_stored_note_failure(stored, uri, &why);
+        hf_stored_note_hidden_ha(stored, uri, &why);
     /* A source that lists the cluster does not point to this file, so a crash has left it. */
     if (ha.job[0] == '\0' && (has_failed || why.status == HF_CORRUPT) &&
         !is_cluster_explained(stored, "cluster", &ha))

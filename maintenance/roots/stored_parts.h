@@ -30,8 +30,10 @@ struct hf_stored_roots {
     struct hf_roots notes;
     /* Why a note could not be followed, by the lender's job ID. */
     json_t *unfollowed;
-    /* The same without the notes that name a daemon. */
+    /* Why the HA files of a borrower may have been missed, by the lender's job ID or "" for any job. */
     json_t *unreached;
+    /* Set during hf_stored_roots_check_borrowers. */
+    bool skips_denied_neighbours;
     json_t *loans;
     /* What the sources list (stored_ha.c), and the cluster of each unexplained job ID. */
     bool reads_ha;
@@ -72,6 +74,9 @@ void hf_stored_ha_explain(struct hf_stored_roots *stored, const struct hf_root *
 /* The effect of something that could not be read outside the checkpoint directory. */
 void hf_stored_note_failure(struct hf_stored_roots *stored, const char *uri,
                             const struct hf_error *why);
+/* The same for an HA file, or a directory that may contain one. */
+void hf_stored_note_hidden_ha(struct hf_stored_roots *stored, const char *uri,
+                              const struct hf_error *why);
 /* The same for what must be read, whatever the cause: a configured root, or an HA file in one. */
 void hf_stored_note_unread(struct hf_stored_roots *stored, const char *uri,
                            const struct hf_error *why);

@@ -161,12 +161,21 @@ void hf_stored_note_failure(struct hf_stored_roots *stored, const char *uri,
         hf_text_copy(stored->extent.left_out, sizeof stored->extent.left_out, why->text);
 }
 
+void hf_stored_note_hidden_ha(struct hf_stored_roots *stored, const char *uri,
+                              const struct hf_error *why)
+{
+    if (!hf_storage_is_denial(why) && why->status != HF_GONE)
+        json_object_set_new(stored->unreached, "", json_string_nocheck(why->text));
+    hf_stored_note_failure(stored, uri, why);
+}
+
 void hf_stored_note_unread(struct hf_stored_roots *stored, const char *uri,
                            const struct hf_error *why)
 {
     const struct hf_root root = {.uri = uri, .source = HF_SOURCE_STORAGE, .cluster = "", .job = ""};
 
     hf_reference_index_add_unknown(hf_stored_index(stored), &root, NULL, why->text);
+    json_object_set_new(stored->unreached, "", json_string_nocheck(why->text));
     if (stored->unread.status == HF_OK)
         hf_error_set(&stored->unread, HF_UNAVAILABLE, "%s", why->text);
 }
@@ -513,13 +522,20 @@ const char *hf_stored_roots_pointer(const struct hf_stored_roots *stored, const 
     return cluster_in(stored, stored->pointed, checkpoint);
 }
 
-enum hf_status hf_stored_roots_check_borrowers(const struct hf_stored_roots *stored,
+enum hf_status hf_stored_roots_check_borrowers(struct hf_stored_roots *stored, const char *job_uri,
                                                const char *job, const char *checkpoint,
                                                struct hf_error *err)
 {
+    stored->skips_denied_neighbours = true;
+    const enum hf_status status = hf_stored_roots_search(stored, job_uri, HF_STORED_JOB, err);
+    stored->skips_denied_neighbours = false;
+    if (status != HF_OK)
+        return status;
+    if (stored->extent.left_out[0] != '\0')
+        hf_stored_roots_repeat(stored);
     const char *cluster = cluster_in(stored, stored->borrowed, checkpoint);
-    const char *unreached = json_string_value(json_object_get(stored->unreached, job));
-
+    const char *unreached = hf_text_or(json_string_value(json_object_get(stored->unreached, job)),
+                                       json_string_value(json_object_get(stored->unreached, "")));
     if (cluster != NULL)
         return hf_error_set(
             err, HF_CONFLICT,

@@ -132,10 +132,12 @@ const char *hf_stored_roots_unexplained(const struct hf_stored_roots *stored, co
                                         bool counts_objects);
 /* The ID of such a cluster whose HA files point to this checkpoint's directory. NULL: none. */
 const char *hf_stored_roots_pointer(const struct hf_stored_roots *stored, const char *checkpoint);
-/* Call after a search for `job`. HF_CONFLICT: such a cluster may start a job from this checkpoint.
- * HF_UNAVAILABLE: a note leads to a directory that may show that, and that was not read. */
-HF_MUST_USE enum hf_status hf_stored_roots_check_borrowers(const struct hf_stored_roots *stored,
-                                                           const char *job, const char *checkpoint,
+/* Searches around the job's directory, even if another job's directory may not be read. HF_CONFLICT: such
+ * a cluster may start a job from this checkpoint. HF_UNAVAILABLE: files that may show that were not read,
+ * either because the storage failed or although a note or a configured root leads to them. */
+HF_MUST_USE enum hf_status hf_stored_roots_check_borrowers(struct hf_stored_roots *stored,
+                                                           const char *job_uri, const char *job,
+                                                           const char *checkpoint,
                                                            struct hf_error *err);
 /* {URI: cluster ID} of all directories that such HA files point to. It is borrowed. */
 json_t *hf_stored_roots_pointers(const struct hf_stored_roots *stored);

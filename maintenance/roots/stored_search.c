@@ -199,7 +199,8 @@ static enum hf_status on_failure(void *arg, const char *directory, const struct 
 
     if (s->note != NULL)
         return note_unfollowed(s->stored, s->note, why->text);
-    if (is_near(s, directory) || !hf_stored_uri(s->uri, directory, uri))
+    const bool may_skip = s->stored->skips_denied_neighbours && hf_storage_is_denial(why);
+    if ((is_near(s, directory) && !may_skip) || !hf_stored_uri(s->uri, directory, uri))
         return why->status;
     if (s->given != NULL && strcmp(directory, s->given) == 0 && hf_storage_is_denial(why)) {
         s->is_given_denied = true;
@@ -207,7 +208,7 @@ static enum hf_status on_failure(void *arg, const char *directory, const struct 
     } else if (json_is_true(json_object_get(s->stored->known, uri))) {
         hf_stored_note_unread(s->stored, uri, why);
     } else {
-        hf_stored_note_failure(s->stored, uri, why);
+        hf_stored_note_hidden_ha(s->stored, uri, why);
     }
     return HF_OK;
 }
@@ -644,8 +645,13 @@ static enum hf_status follow(const struct searching *from, const struct hf_root 
     searching_init(&s, stored, note->uri, files);
     s.note = note;
     s.skipped = is_same_storage(from->uri, note->uri) ? from->skipped : NULL;
-    return searching_end(
+    const bool had_unread = stored->unread.status != HF_OK;
+    const enum hf_status status = searching_end(
         &s, enters(&s, path) ? hf_gc_search_add(&s.search, path, true, err) : HF_OK, err);
+    if (!had_unread && stored->unread.status != HF_OK)
+        json_object_set_new_nocheck(stored->unreached, note->job,
+                                    json_string_nocheck(stored->unread.text));
+    return status;
 }
 
 /* A borrower is read before the other jobs, because one of them may take its files over. `job` is NULL

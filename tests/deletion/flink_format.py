@@ -95,11 +95,15 @@ def checkpoint_properties(claimed: bool) -> bytes:
         _string("Checkpoint"), _enum(_RUNTIME + "checkpoint.SnapshotType$SharingFilesStrategy", "FORWARD_BACKWARD")))
 
 
-def completed_checkpoint(number: int, pointer: str, started_ms: int, claimed: bool, inline_size: int = 0, files: Sequence[str] | None = None) -> bytes:
+def completed_checkpoint(number: int, pointer: str, started_ms: int, claimed: bool, inline_size: int = 0, files: Sequence[str] | None = None,
+                         job: str = "") -> bytes:
     """A completedCheckpoint file or checkpoint object. The caller appends `inline_size` bytes of inlined state. Without `files`, it has no operator states."""
     fields = [("checkpointID", "J"), ("completionTimestamp", "J"), ("timestamp", "J"), ("externalPointer", _STRING), ("props", "LProperties;")]
     states = b"" if files is None else b"\x75" + _class("[L") + _ints(len(files)) + b"".join(_serialized_file(uri, STATE_FILE_SIZE) for uri in files)
     fields += [("operatorStates", "LMap;")] if states else []
+    if job:
+        fields.append(("job", "LJobID;"))
+        states += _object("org.apache.flink.api.common.JobID", ("lowerPart", "J"), ("upperPart", "J")) + bytes.fromhex(job)
     return b"".join((
         _STREAM, _object(_RUNTIME + "checkpoint.CompletedCheckpoint", *fields, *([("state", "[B")] if inline_size else [])),
         _longs(number, started_ms + 1, started_ms), _string(pointer), checkpoint_properties(claimed), states,

@@ -507,16 +507,28 @@ class Notes(Evidence):
         self.check(self.attempt("checkpoints", "delete", start).code == CONFLICT, "the deletion was not refused")
         self.assert_intact(start)
 
+    def test_the_retained_checkpoint_of_another_job_outweighs_the_end_of_the_lender(self):
+        for job, is_moved, code in (JOB_B, False, CONFLICT), ("", True, CONFLICT), (JOB_A, False, 0):
+            self.reset()
+            start = self.checkpoint(f"{self.cp1}/{JOB_A}", 3)
+            self.kubernetes.add("green", job or JOB_B, GRAPH, flink_format.job_graph("green"), "0" * 12)
+            self.kubernetes.add("green", job or JOB_B, 3, flink_format.completed_checkpoint(3, self.uri(start), self.clock.now_ms(), True, files=[], job=job), "1" * 12)
+            if is_moved:  # only the path of the checkpoint object shows the job
+                self.prepare("import", "--from", "kubernetes", "--to", "holdfast", "--cluster-id", "green", "--move")
+            self.clock.advance(wall=2 * DAY)
+            result = self.attempt("checkpoints", "delete", start, "--ended", user=CRON)
+            self.assertEqual((result.code, os.path.exists(f"{start}/_metadata")), (code, code != 0), self.explain(""))
+
     def test_a_move_that_cannot_leave_a_note_is_announced_and_reported(self):
         point = f"{self.storage.root}/mirror/mirror-{JOB_A}-{'1' * 16}/point-3"
-        for start in f"file:/not/mounted/{JOB_A}/chk-3", f"file:/not/mounted/{SAVEPOINT}", f"hdfs://unconfigured/flink/{JOB_A}/chk-3", f"file:{point}":
+        for start in f"file:/not/mounted/{JOB_A}/chk-3", f"file:/not/mounted/{SAVEPOINT}", f"hdfs://unconfigured/flink/{JOB_A}/chk-3", f"file:{point}", f"file:/not{point}":
             with self.subTest(start):
                 self.reset()
                 self.checkpoint(os.path.dirname(point), 3, name="point-3")
                 self.kubernetes.add("green", JOB_B, GRAPH, flink_format.job_graph("green", claims=start), "0" * 12)
                 move = "import", "--from", "kubernetes", "--to", "holdfast", "--cluster-id", "green", "--move"
                 planned, moved = self.prepare(*move, "--dry-run"), self.attempt(*move)
-                self.check(moved.code == UNAVAILABLE and "the move is complete" in moved.output, "the move hides the missing note")
+                self.check(moved.code == UNAVAILABLE and messages.MOVE_IS_COMPLETE in moved.output, "the move hides the missing note")
                 self.assertIn("--move will exit with code 8", planned.output)
 
     def test_an_import_notes_a_claim_that_only_the_serialized_checkpoint_shows(self):

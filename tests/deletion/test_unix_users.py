@@ -9,8 +9,9 @@ import subprocess
 import unittest
 from unittest import mock
 
-from tests.deletion import programs
+from tests.deletion import flink_format, programs
 from tests.deletion.clock import DAY
+from tests.deletion.ha_store import GRAPH
 from tests.deletion.programs import Fault, Result
 from tests.deletion.scenario import JOB_A, JOB_B, PluginJob, Scenario
 from tests.lib import messages
@@ -421,13 +422,26 @@ class Users(Tree):
             result = self.run_as(user, "import", "--from", "kubernetes", "--kubeconfig", self.sandbox.kubeconfig, "--to", "holdfast", "--cluster-id", "orders", "--yes")
             self.assertEqual((bool(glob.glob(f"{far}/.holdfast/borrowers/*")), messages.NO_NOTE in result.output), (has_note, not has_note))
 
+    def test_a_denial_does_not_hide_the_restore_path_of_another_job(self):
+        for is_graph_denied in False, True:
+            self.reset()
+            directory = f"{self.storage.root}/teams/b/checkpoints" if is_graph_denied else self.cp1
+            start, neighbour = self.ended_job(directory) + "/chk-1", self.ended_job(directory, "c" * 32)
+            self.kubernetes.add("green", JOB_B, GRAPH, flink_format.job_graph("green", claims=self.uri(start)), "0" * 12)
+            self.prepare("import", "--from", "kubernetes", "--to", self.zookeeper.location, "--cluster-id", "green", "--move")
+            give(self.storage.root)
+            for path in glob.glob(f"{self.storage.ha_directory}/green/submittedJobGraph*") if is_graph_denied else [neighbour]:
+                give(path, OPERATOR, directories=0o700, files=0o600)
+            self.run_as(FLINK, "checkpoints", "delete", start, "--ended", "--yes", code=8 if is_graph_denied else 5)
+            self.assert_intact(start)
+
     def test_a_move_without_a_note_completes_and_is_reported(self):
         far = f"{self.storage.root}/teams/b/checkpoints"
         self.store_job(self.kubernetes, "orders", JOB_A, self.checkpoint(f"{far}/{JOB_A}", 1))
         give(self.storage.root, group=SHARED, directories=0o775)
         result = self.run_as(OPERATOR, "import", "--from", "kubernetes", "--kubeconfig", self.sandbox.kubeconfig, "--to", "holdfast", "--cluster-id", "orders",
                              "--move", "--yes", code=8)
-        self.assertIn("the move is complete", result.output)
+        self.assertIn(messages.MOVE_IS_COMPLETE, result.output)
         self.run_as(OPERATOR, "checkpoints", "verify", "orders", JOB_A)
 
     def test_a_checkpoint_is_restored_only_if_its_plan_can_record_that(self):
