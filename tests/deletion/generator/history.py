@@ -52,6 +52,7 @@ FEATURES = {
     "forgets": .5,  # the administrator omits HA sources, and cron runs commands without the daemon's address
     "deep-directory": .15,  # one checkpoint directory is two levels further down
     "retire-files": .15,  # with "retire", clusters delete --with-files
+    "prune": .3,  # with "retention", prune replaces gc run
 }
 #: Step -> weight.
 STEPS = {"submit": 8, "checkpoint": 12, "begin_checkpoint": 2, "crash": 4, "start": 5, "suspend": 5, "cancel": 5, "savepoint": 1,
@@ -69,7 +70,7 @@ _IMPLIED = {"one-flink-ha": "flink-ha", "door": "flink-ha", "orphan-policy": "fl
 #: The steps that occur only with a feature.
 _REQUIRED = {"failover": "replicas", "retire": "retire", "retention": "retention", "usage": "retention", "mirror": "mirror", "restore_from_mirror": "mirror"}
 #: The features that have their own random numbers, so that they do not change the steps of a recorded seed.
-_DRAWN_APART = {"tree-by-api", "daemon-mirror", "forgets", "deep-directory", "retire-files"}
+_DRAWN_APART = {"tree-by-api", "daemon-mirror", "forgets", "deep-directory", "retire-files", "prune"}
 #: The features that replace another one.
 _EXCLUDED = {"hdfs": "bucket", "replicas": "door"}
 

@@ -1,4 +1,4 @@
-"""The administrator's steps for all jobs below a directory: usage, and gc run with and without a retention."""
+"""The administrator's steps for all jobs below a directory: usage, prune, and gc run with and without a retention."""
 from __future__ import annotations
 
 import json
@@ -78,6 +78,8 @@ def _retain(world: World, rng: random.Random, policy: Policy) -> None:
     actor.before_resume = lambda: expirable.update(find_expirable(world, policy))
     arguments = ["gc", "run", "--folder", commands.location(world, rng, policy.top, other_host), *policy.options(),
                  *["--apply"] * any(store is not world.daemon for store in policy.sources), *["--delete"] * permanent]
+    if world.has("prune") and not permanent:
+        arguments, reclaimable = ["prune", arguments[3], *policy.options(), "--yes"], None  # it also removes HA files
     # No job is restored from these during a pause, which can begin after the last check. Flink may subsume those that a job retains.
     withheld = intact - world.retained_checkpoints(with_abandoned=True)
     world.released |= withheld
