@@ -224,6 +224,10 @@ static void verify_dry_run(struct command *c)
 
     hf_import_verify_plan(&t->import);
     if (c->source.cli != NULL) {
+        if (t->import.moves.count > 0 && t->import.unwritten > 0 && !t->cli->opt.with_files)
+            hf_cli_warn(
+                "not checked: the files at the rewritten paths; the verdicts are those of the "
+                "source. Copy the files before the import, or use --with-files");
         json_decref(t->import.verdicts);
         t->import.verdicts = json_incref(c->source_verdicts);
     } else if (t->cli->output != HF_CLI_JSON) {

@@ -1244,6 +1244,11 @@ class JobsThatCannotStart(ImportScenario):
         job.suspend()
         self.assert_exits(10, *self.import_(self.daemon, self.kubernetes))
 
+    def test_a_dry_run_does_not_vouch_for_rewritten_paths(self):
+        self.store_job(self.kubernetes, "orders", JOB_A, self.checkpoint(f"{self.cp1}/{JOB_A}", 1))
+        move = self.import_(self.kubernetes, self.daemon, "--move", "--rewrite", f"{self.uri(self.cp1)}={self.uri(self.cp2)}", "--dry-run")
+        self.assertEqual(["the files at the rewritten paths" in self.prepare(*move, *more).output for more in ((), ("--with-files",))], [True, False])
+
     def test_checkpoints_that_are_not_mounted_here_and_keep_their_paths_are_no_fault(self):
         self.with_a_jar(self.kubernetes)
         self.kubernetes.add("orders", JOB_A, 1, flink_format.completed_checkpoint(1, f"viewfs://elsewhere/{JOB_A}/chk-1", self.clock.now_ms(), True), "1" * 12)
