@@ -68,13 +68,27 @@ static enum hf_status add_restored(void *arg, const struct hf_gc_plan_entry *ent
                                                                                 : HF_NO_MEMORY;
 }
 
+/* The time of a local mark is that of another clock, and changes if the state directory is copied. So it
+ * counts only if the undo has left nothing on the storage. */
+static bool is_recorded_on_storage(const struct reading *r)
+{
+    struct hf_gc_files *files = r->store.files;
+    char mark[HF_GC_FILES_PATH_MAX];
+    struct hf_gc_entry found;
+    struct hf_error ignored;
+
+    return r->marks.restoring ||
+           (hf_gc_path(mark, NULL, "%s/plans/%s/undone", r->store.home, r->id) == HF_OK &&
+            files->ops->stat(files, mark, &found, &ignored) == HF_OK);
+}
+
 /* A version that writes the mark `restoring` also leaves notes, so its plan is not required. */
 static enum hf_status read_run(struct reading *r, bool is_local, struct hf_error *err)
 {
     struct hf_error why = {HF_NO_MEMORY, "out of memory"};
 
     enum hf_status status = hf_gc_plan_state(&r->store, r->id, is_local, &r->marks, &why);
-    if (status == HF_OK && r->marks.undone)
+    if (status == HF_OK && r->marks.undone && !(is_local && is_recorded_on_storage(r)))
         status = hf_gc_plan_read(&r->store, r->id, &r->head, add_restored, r, &why);
     if (status == HF_OK || status == HF_NOT_FOUND || status == HF_CORRUPT)
         return HF_OK;

@@ -261,10 +261,22 @@ class OlderUndos(Evidence):
             shutil.rmtree(f"{self.deep}/.holdfast/restored")
             shutil.rmtree(f"{directory or self.deep}/.holdfast/plans")
             mark, = glob.glob(f"{self.sandbox.state_directory(CRON)}/**/.holdfast/plans/{run}/undone", recursive=True)
+            os.unlink(f"{os.path.dirname(mark)}/restoring")
             os.utime(mark, (self.clock.now_ms() / 1000 + 1,) * 2)
             self.assert_is_newest(newest)
             mirrored = self.attempt("checkpoints", "mirror", self.uri(self.deep), self.uri(f"{self.storage.root}/mirror"), user=CRON)
             self.assertRegex(mirrored.output, r"Copied checkpoint 2\b")
+
+    def test_the_time_of_a_copied_state_directory_does_not_date_a_namesake(self):
+        run = self.deleted()
+        self.later(20)
+        self.attempt("undo", run, "--folder", self.uri(self.deep), user=CRON)
+        shutil.rmtree(f"{self.deep}/{JOB_A}/chk-9")
+        newest = self.later(9)
+        plan, = glob.glob(f"{self.sandbox.state_directory(CRON)}/**/.holdfast/plans/{run}", recursive=True)
+        os.unlink(f"{plan}/restoring")
+        os.utime(f"{plan}/undone")
+        self.assert_is_newest(newest)
 
     def test_a_namesake_that_was_in_the_way_keeps_its_time(self):
         run = self.deleted()
