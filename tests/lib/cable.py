@@ -66,10 +66,11 @@ class Cable:
                 client.close()
                 continue
             pair = (client, socket.create_connection(("127.0.0.1", self._to)))
+            for end in pair:  # before another thread can close it
+                end.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             with self._mutex:
                 self._pairs[address[1]] = pair
             for source, target in (pair, pair[::-1]):
-                source.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
                 threading.Thread(target=self._pass_on, args=(source, target, address[1]), daemon=True).start()
 
     def _pass_on(self, source, target, port):
