@@ -95,8 +95,7 @@ static bool leaves_note(struct check *k, const struct hf_location *own,
         hf_gc_path_in(borrower, NULL, own->resolved, k->c->job) != HF_OK)
         return false;
     return k->cli->opt.dry_run ||
-           hf_borrower_note_add(&k->evidence.storages, lender, borrower, true, &ignored) == HF_OK ||
-           (hf_uri_is_remote(lender) && hf_stored_search_reaches(lender, borrower));
+           hf_borrower_note_add(&k->evidence.storages, lender, borrower, true, &ignored) == HF_OK;
 }
 
 /* A sweep reads only the pins and checkpoints beside the directory that it sweeps. */

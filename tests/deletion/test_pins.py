@@ -8,6 +8,7 @@ from tests.deletion.clock import DAY, HOUR
 from tests.deletion.programs import Fault
 from tests.deletion.scenario import JOB_A, JOB_B, PluginJob, Scenario
 from tests.lib import messages
+from tests.lib.fake_s3 import ACCESS_DENIED
 
 LIMITED = "is pinned against deletion by Holdfast only"
 
@@ -125,6 +126,14 @@ class Pins(Scenario):
         checkpoint = self.checkpoint(f"{self.cp1}/{JOB_A}", 1, [self.state_file(f"{self.cp2}/{JOB_B}/shared")])
         self.storage.write(f"{self.cp2}/.holdfast", b"no note can be stored here")
         self.assert_uncertain(checkpoint, "--ended", warning=f"does not protect the checkpoint's files in {self.cp2}/{JOB_B}")
+
+    def test_a_pin_needs_its_note_in_the_same_bucket_too(self):
+        """The other team's credentials may confine its sweeps to its own prefix."""
+        self.reset(in_bucket=True)
+        checkpoint = self.checkpoint(f"{self.cp1}/{JOB_A}", 1, [self.state_file(f"{self.cp2}/{JOB_B}/shared")])
+        self.clock.advance(wall=48 * HOUR)
+        self.sandbox.bucket.server.before_request = lambda request: ACCESS_DENIED if request.method == "PUT" and "/cp2/" in request.path else None
+        self.assert_uncertain(self.uri(checkpoint), "--ended", warning=self.uri(f"{self.cp2}/{JOB_B}"))
 
     def test_a_pin_on_another_mount(self):
         retained, _ = self.cancelled_job()
