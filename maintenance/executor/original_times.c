@@ -69,17 +69,22 @@ static enum hf_status add_restored(void *arg, const struct hf_gc_plan_entry *ent
 }
 
 /* The time of a local mark is that of another clock, and changes if the state directory is copied. So it
- * counts only if the undo has left nothing on the storage. */
-static bool is_recorded_on_storage(const struct reading *r)
+ * counts only if the undo has left nothing on the storage, or nothing that this user may see. */
+static enum hf_status find_stored_mark(const struct reading *r, bool *out_is_found,
+                                       struct hf_error *err)
 {
     struct hf_gc_files *files = r->store.files;
     char mark[HF_GC_FILES_PATH_MAX];
     struct hf_gc_entry found;
-    struct hf_error ignored;
+    struct hf_error why = {0};
 
-    return r->marks.restoring ||
-           (hf_gc_path(mark, NULL, "%s/plans/%s/undone", r->store.home, r->id) == HF_OK &&
-            files->ops->stat(files, mark, &found, &ignored) == HF_OK);
+    enum hf_status status = hf_gc_path(mark, &why, "%s/plans/%s/undone", r->store.home, r->id);
+    if (status == HF_OK && !r->marks.restoring)
+        status = files->ops->stat(files, mark, &found, &why);
+    *out_is_found = status == HF_OK;
+    return status == HF_OK || status == HF_NOT_FOUND || hf_storage_is_denial(&why)
+               ? HF_OK
+               : hf_error_set(err, status, "%s", why.text);
 }
 
 /* A version that writes the mark `restoring` also leaves notes, so its plan is not required. */
@@ -88,7 +93,13 @@ static enum hf_status read_run(struct reading *r, bool is_local, struct hf_error
     struct hf_error why = {HF_NO_MEMORY, "out of memory"};
 
     enum hf_status status = hf_gc_plan_state(&r->store, r->id, is_local, &r->marks, &why);
-    if (status == HF_OK && r->marks.undone && !(is_local && is_recorded_on_storage(r)))
+    if (status == HF_OK && r->marks.undone && is_local) {
+        bool is_stored;
+        status = find_stored_mark(r, &is_stored, err);
+        if (status != HF_OK || is_stored)
+            return status;
+    }
+    if (status == HF_OK && r->marks.undone)
         status = hf_gc_plan_read(&r->store, r->id, &r->head, add_restored, r, &why);
     if (status == HF_OK || status == HF_NOT_FOUND || status == HF_CORRUPT)
         return HF_OK;

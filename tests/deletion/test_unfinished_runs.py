@@ -11,6 +11,7 @@ from tests.deletion.sandbox import CRON
 from tests.deletion.scenario import JOB_A, JOB_B, PluginJob
 from tests.deletion.test_evidence import JOB_C, MONTH, Evidence
 from tests.lib.failure import require
+from tests.lib.fake_s3 import error
 
 
 class UnfinishedRuns(Evidence):
@@ -277,6 +278,8 @@ class OlderUndos(Evidence):
         os.unlink(f"{plan}/restoring")
         os.utime(f"{plan}/undone")
         self.assert_is_newest(newest)
+        self.sandbox.bucket.server.before_request = lambda request: error(400, "InvalidRequest", "Refused.") if request.query.get("prefix", request.path).endswith("/undone") else None
+        self.assertEqual(self.attempt("recover", JOB_A, "--storage", self.uri(self.deep), user=CRON).code, 8, self.explain(""))
 
     def test_a_namesake_that_was_in_the_way_keeps_its_time(self):
         run = self.deleted()
