@@ -3,6 +3,7 @@
 #include "cli/common/client.h"
 #include "cli/common/daemon_api.h"
 #include "cli/common/ha_sources.h"
+#include "cli/common/output.h"
 #include "cli/common/roots.h"
 
 bool hf_gc_has_ended_on_daemon(struct hf_cli *cli, struct hf_gc_evidence *evidence,
@@ -39,6 +40,21 @@ static bool has_ended(void *arg)
     return hf_gc_has_ended_on_daemon(d->cli, d->evidence, d->checkpoint);
 }
 
+/* These HA files do not block the deletion if the job runs or has ended, but they may belong to another job. */
+static void warn_of_ha_files(const struct hf_stored_roots *stored, const char *checkpoint)
+{
+    const char *cluster = hf_stored_roots_pointer(stored, checkpoint);
+    const char *unread = hf_stored_roots_unread(stored);
+
+    if (cluster != NULL)
+        hf_cli_warn(
+            "not checked: whether cluster %s has ended. Its HA files point to this checkpoint, and "
+            "no named HA service explains them",
+            cluster);
+    if (unread != NULL)
+        hf_cli_warn("not checked: whether another job starts from this checkpoint: %s", unread);
+}
+
 enum hf_status hf_gc_delete_target(struct hf_cli *cli, struct hf_cli_checkpoint *c,
                                    struct hf_gc_evidence *evidence, bool *out_is_complete,
                                    struct hf_error *err)
@@ -57,5 +73,8 @@ enum hf_status hf_gc_delete_target(struct hf_cli *cli, struct hf_cli_checkpoint 
         .arg = &(struct deleting){cli, evidence, c},
     };
 
-    return hf_deletion_prepare(&request, evidence, out_is_complete, err);
+    const enum hf_status status = hf_deletion_prepare(&request, evidence, out_is_complete, err);
+    if (status == HF_OK && evidence->stored != NULL)
+        warn_of_ha_files(evidence->stored, c->uri);
+    return status;
 }

@@ -403,8 +403,8 @@ static void note_unattributed(struct hf_stored_roots *stored, const struct ha_pa
             uri, ha->cluster, ha->cluster);
     else
         hf_error_set(&cause, HF_UNAVAILABLE,
-                     "%.300s. This HA file may belong to any job. Allow reading it, or use "
-                     "credentials that may not list its directory",
+                     "%.300s. This HA file may belong to any job. Allow reading it. If its jobs "
+                     "never use these checkpoints, use credentials that may not list its directory",
                      why->text);
     if (stored->unread.status == HF_OK)
         stored->unread = cause;

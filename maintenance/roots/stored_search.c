@@ -13,6 +13,7 @@
 #include "maintenance/storage/denial.h"
 #include "maintenance/storage/mounts.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -632,6 +633,8 @@ static enum hf_status follow(const struct searching *from, const struct hf_root 
         return follow_to_daemon(stored, note, err);
     if (note->uri[0] == '\0')
         hf_error_set(&why, HF_CORRUPT, "the note cannot be read");
+    else if (note->uri[0] == '/' && stat(note->uri, &(struct stat){0}) != 0 && errno == EACCES)
+        hf_error_set(&why, HF_FORBIDDEN, "%s: %s", note->uri, strerror(EACCES));
     else if (note->uri[0] == '/' && hf_mount_of_directory(note->uri) < HF_MOUNT_IN_USE)
         hf_error_set(&why, HF_UNAVAILABLE,
                      "%s is not mounted here. If it was deleted, create it as an empty directory",
