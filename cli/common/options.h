@@ -172,7 +172,9 @@ enum hf_cli_option_class {
     X(bandwidth, "bandwidth", 0, TEXT, OWN, "SIZE", "copy at most this much per second, such as 50MiB") \
     X(storage, "storage", 0, LIST, OWN, "DIR", \
       "a storage root of the installation, whose checkpoints keep the files that they reference; it is only read (repeatable)") \
-    X(mirror, "mirror", 0, TARGET, OWN, "DIR", "the mirror with the cluster's restore points (default: the daemon's mirror.target)")
+    X(mirror, "mirror", 0, TARGET, OWN, "DIR", "the mirror with the cluster's restore points (default: the daemon's mirror.target)") \
+    X(allow_missing_notes, "allow-missing-notes", 0, FLAG, OWN, NULL, \
+      "move even if a note cannot be written beside the checkpoints; first name the new HA service in each cleanup there")
 /* clang-format on */
 
 struct hf_cli_values {

@@ -28,8 +28,6 @@ struct command {
     const struct hf_evidence *seen;
     /* The target has the HA metadata. */
     bool is_written;
-    /* A note that protects the jobs' files could not be written. */
-    bool lacks_note;
 };
 
 static const struct hf_gc_store *notes_of(const struct command *c)
@@ -189,28 +187,66 @@ static enum hf_status read_back(struct command *c, struct hf_error *err)
     return status;
 }
 
-static void note_loans(struct command *c)
+/* Once the source is deleted, only the notes protect the jobs' files from a cleanup that names the old HA
+ * service. */
+static bool requires_notes(const struct hf_cli *cli)
 {
-    struct hf_error why = {0};
+    return cli->opt.move && !cli->opt.allow_missing_notes;
+}
+
+/* Returns false if a required note is missing. */
+static bool note_loans(struct command *c, struct hf_error *why)
+{
     struct hf_error impossible = {0};
     json_auto_t *daemon = NULL;
 
     if (c->target.place.kind == HF_HA_HOLDFAST)
         (void)!hf_cli_get(c->target.cli, "/v1/status", &daemon, &(struct hf_error){0});
-    c->lacks_note = hf_import_note_loans(&c->target.import, hf_json_text(daemon, "store_id"),
-                                         &impossible, &why) != HF_OK;
-    if (c->lacks_note || impossible.status != HF_OK)
+    const bool has_failed =
+        hf_import_note_loans(&c->target.import, hf_json_text(daemon, "store_id"), &impossible,
+                             why) != HF_OK;
+    if (has_failed && requires_notes(c->target.cli))
+        return false;
+    if (has_failed || impossible.status != HF_OK)
         hf_cli_warn(
             "no note was left in a directory that the jobs reference: %s. Name the new HA "
-            "service in each cleanup there",
-            c->lacks_note ? why.text : impossible.text);
+            "service in each cleanup there%s",
+            has_failed ? why->text : impossible.text,
+            c->target.cli->opt.move ? "" : " before you delete the source");
+    return true;
+}
+
+static void print_unfinished_move(const struct command *c)
+{
+    if (c->is_written)
+        hf_cli_print(stderr,
+                     "The jobs are at the target, but the deletion of the source is unfinished.\n");
+    else
+        hf_cli_print(
+            stderr, "No job was moved.%s\n",
+            c->target.note[0] != '\0'
+                ? " Files that the import has written or replaced remain until you undo it."
+                : "");
+    hf_import_target_print_undo(&c->target, stderr);
+}
+
+static int refuse_without_notes(struct command *c, struct hf_error *why)
+{
+    hf_error_wrap(why, HF_UNAVAILABLE, "cannot leave the note that protects the jobs' files");
+    const int code = hf_cli_fail_with_verdicts(c->target.cli, c->target.import.verdicts, why);
+
+    hf_cli_print(stderr,
+                 "Correct the cause, and repeat the import. "
+                 "Or name the new HA service in each context, cron job, mirror and daemon that "
+                 "cleans up that directory, and add --allow-missing-notes.\n");
+    print_unfinished_move(c);
+    return code;
 }
 
 static enum hf_status write_metadata(struct command *c, struct hf_error *err)
 {
     struct hf_import_target *t = &c->target;
 
-    note_loans(c);
     if (t->place.kind == HF_HA_HOLDFAST)
         return hf_cli_daemon_import(t->cli, t->place.path, &t->import, err);
     enum hf_status status = hf_import_objects(&t->import, true, err);
@@ -272,7 +308,7 @@ static int refuse_move(struct command *c)
     const int code = hf_cli_fail_with_verdicts(c->target.cli, m->verdicts, &m->fault);
 
     print_remedy(&m->fault);
-    hf_cli_print(stderr, "No job was moved.\n");
+    print_unfinished_move(c);
     return code;
 }
 
@@ -297,6 +333,25 @@ static int report(struct command *c, const char *result)
     return code;
 }
 
+/* Returns false if a required note is certain to fail, and warns of any other that may be missing. */
+static bool check_notes(const struct hf_import_target *t, struct hf_error *why)
+{
+    struct hf_error impossible = {0};
+    const enum hf_status status = hf_import_check_lenders(&t->import, &impossible, why);
+
+    if (status == HF_CONFLICT && requires_notes(t->cli))
+        return false;
+    if (status != HF_OK || impossible.status != HF_OK)
+        hf_cli_warn(
+            "%s. Without a note there, a cleanup that does not name the new HA service can delete "
+            "the jobs' files%s",
+            status != HF_OK ? why->text : impossible.text,
+            status != HF_OK && requires_notes(t->cli)
+                ? ". If the note cannot be written, --move requires --allow-missing-notes"
+                : "");
+    return true;
+}
+
 /* warning: about --move, or NULL. */
 static int import_write(struct command *c, const char *warning)
 {
@@ -311,11 +366,8 @@ static int import_write(struct command *c, const char *warning)
         return hf_cli_fail(&err);
     if (t->cli->opt.dry_run)
         verify_dry_run(c);
-    if (hf_import_check_lenders(&t->import, &err) != HF_OK)
-        hf_cli_warn(
-            "%s. Without a note there, a cleanup that does not name the new HA service can delete "
-            "the jobs' files%s",
-            err.text, t->cli->opt.move ? ", and --move will exit with code 8" : "");
+    if (!check_notes(t, &err))
+        return refuse_without_notes(c, &err);
     if (!hf_import_target_confirm(t, "Import", warning, &code))
         return code != 0 ? code : report(c, "planned");
     if (note_plan(c, &err) != HF_OK)
@@ -328,6 +380,8 @@ static int import_write(struct command *c, const char *warning)
     add_source_faults(c);
     if (t->cli->opt.move && t->import.fault.status != HF_OK)
         return refuse_move(c);
+    if (!note_loans(c, &err))
+        return refuse_without_notes(c, &err);
     if (write_metadata(c, &err) != HF_OK)
         return hf_cli_fail(&err);
     c->is_written = true;
@@ -374,16 +428,7 @@ static int report_source(const struct command *c, enum hf_status status, struct 
             ? "The HA metadata at the source was deleted. The undo of the import restores it."
             : "The source still has the HA metadata. Do not start the cluster there; --move "
               "deletes it.");
-    /* Without --move, the source's HA metadata still protects the files. */
-    if (!cli->opt.move || !c->lacks_note)
-        return 0;
-    fflush(cli->out);
-    hf_error_set(err, HF_UNAVAILABLE,
-                 "the move is complete, and the cluster can start. But no note protects its "
-                 "checkpoints from a cleanup that names only the old HA service. Add the new "
-                 "service to each context, cron job and daemon that cleans up their directory, or "
-                 "undo the import and repeat it with write access there");
-    return hf_cli_fail(err);
+    return 0;
 }
 
 static int leave_source(struct command *c)
@@ -425,7 +470,9 @@ static int finish_move(struct command *c, const char *note, const char *scope)
     if (!hf_cli_confirm(t->cli, &change, &code))
         return code != 0 ? code : hf_import_target_report(t, "planned");
     snprintf(t->note, sizeof t->note, "%s", note);
-    note_loans(c);
+    c->is_written = true;
+    if (!note_loans(c, &err))
+        return refuse_without_notes(c, &err);
     code = hf_import_target_report(t, "imported");
     return code != 0 ? code
                      : report_source(c, hf_import_source_finish(&c->source, note, &err), &err);
@@ -605,7 +652,7 @@ const struct hf_cli_command hf_command_import = {
     .run = import_run,
     .options = HF_CLI_DAEMON HF_CLI_HA_SOURCE
     "holdfast namespace move with-files flink to cluster-id config state-dir storage-dir rewrite "
-    "wait skew undo",
+    "wait skew undo allow-missing-notes",
     .outputs = "json",
     .changes = true,
     .needs_named_access = true,
@@ -613,6 +660,7 @@ const struct hf_cli_command hf_command_import = {
     .rules = {{"from", .excludes = "ARCHIVE"},
               {"in", .excludes = "ARCHIVE from"},
               {"move", .excludes = "ARCHIVE"},
+              {"allow-missing-notes", .needs = "move"},
               {"with-files", .excludes = "ARCHIVE"},
               {"undo", .needs = "ARCHIVE"},
               {"storage-dir",
@@ -621,12 +669,11 @@ const struct hf_cli_command hf_command_import = {
                   "Show what the import would write"},
                  {"import --from zookeeper:zk1:2181 --to holdfast --cluster-id orders --move",
                   "Move a cluster from ZooKeeper HA to Holdfast"}},
-    .exits =
-        {{4, "the archive or the source cluster does not exist"},
-         {5, "the cluster may be running, or the target has other HA state"},
-         {8,
-          "a result store, a job's JARs or rewritten paths were not checked; with --undo, a "
-          "job at the import's source. Also if --move is complete, but could not leave the note "
-          "that protects the checkpoints"},
-         {10, "the archive is corrupt, or an imported job is not restorable"}},
+    .exits = {{4, "the archive or the source cluster does not exist"},
+              {5, "the cluster may be running, or the target has other HA state"},
+              {8,
+               "a result store, a job's JARs or rewritten paths were not checked; with --undo, a "
+               "job at the import's source. Also if --move cannot leave the note "
+               "that protects the checkpoints on a supported storage"},
+              {10, "the archive is corrupt, or an imported job is not restorable"}},
 };

@@ -147,7 +147,7 @@ static void kubernetes_add(const struct hf_import_target *t, struct hf_buf *line
 }
 
 /* The note records the servers, but not the files with which they are accessed. */
-static void print_undo_command(const struct hf_import_target *t)
+void hf_import_target_print_undo(const struct hf_import_target *t, FILE *out)
 {
     hf_auto_buf struct hf_buf line = HF_BUF(HF_CLI_ACCESS_SIZE);
     char word[2 * HF_GC_FILES_PATH_MAX];
@@ -157,7 +157,7 @@ static void print_undo_command(const struct hf_import_target *t)
     hf_cli_access_add(
         t->cli, (t->cli->answered[0] != '\0' ? HF_ACCESS_DAEMON : 0) | HF_ACCESS_STORAGE, &line);
     kubernetes_add(t, &line);
-    hf_cli_print(t->cli->out, "To undo the import, run: holdfast undo %s%s\n", word,
+    hf_cli_print(out, "To undo the import, run: holdfast undo %s%s\n", word,
                  hf_buf_append_u8(&line, 0) ? (const char *)line.data : " OPTIONS");
 }
 
@@ -182,7 +182,7 @@ int hf_import_target_report(struct hf_import_target *t, const char *result)
         hf_cli_print(t->cli->out,
                      "Start the cluster with the Flink option high-availability.storageDir: %s\n",
                      m->storage);
-    print_undo_command(t);
+    hf_import_target_print_undo(t, t->cli->out);
     hf_cli_print(t->cli->out, "%s: %" PRIu64 " object(s) and file(s)", result, m->created);
     if (m->there > 0)
         hf_cli_print(t->cli->out, ", %" PRIu64 " more already existed", m->there);

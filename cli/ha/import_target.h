@@ -26,6 +26,8 @@ void hf_import_target_close(struct hf_import_target *t);
 /* hf_cli_confirm for the objects and files that were counted. `warning` may be NULL. */
 HF_MUST_USE bool hf_import_target_confirm(struct hf_import_target *t, const char *action,
                                           const char *warning, int *out_code);
+/* Prints nothing if the import has no note in the state directory. */
+void hf_import_target_print_undo(const struct hf_import_target *t, FILE *out);
 /* Prints the warnings, the counts and the undo command. Returns the exit code. */
 int hf_import_target_report(struct hf_import_target *t, const char *result);
 

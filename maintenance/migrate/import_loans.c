@@ -6,6 +6,7 @@
 #include "backends/registry.h"
 #include "base/mutant.h"
 #include "base/text.h"
+#include "base/uri.h"
 #include "maintenance/migrate/archived_checkpoint.h"
 #include "maintenance/roots/borrower_notes.h"
 #include "maintenance/roots/locations.h"
@@ -58,6 +59,12 @@ static void add_file(void *arg, const char *uri)
     b->has_failed |= !hf_loan_set_add_snapshot(b->loans, b->target, directory);
 }
 
+/* On remote storage, the credentials of a later cleanup may confine its search to the checkpoint directory. */
+static bool needs_note(const char *lender, const char *target)
+{
+    return hf_uri_is_remote(lender) || !hf_stored_search_reaches(lender, target);
+}
+
 /* Each directory with a file of the snapshot must lead to the target, because Flink deletes the snapshot and
  * reuses its files. `checkpoint` is NULL for the job's restore path. */
 static enum hf_status add_snapshot(const struct hf_import *m, const json_t *job,
@@ -93,7 +100,7 @@ static enum hf_status add_snapshot(const struct hf_import *m, const json_t *job,
     hf_roots_release(&roots);
     json_object_foreach_safe(own, next, lender, unused)
     {
-        if (hf_stored_search_reaches(lender, b.target))
+        if (!needs_note(lender, b.target))
             json_object_del(own, lender);
     }
     return json_object_update_recursive(loans, own) != 0 || b.has_failed
@@ -140,7 +147,7 @@ static bool is_readable(const struct hf_import *m, const char *directory)
     return is_found;
 }
 
-/* The import may have yet to create such a directory, and fails by itself if it cannot. */
+/* The import creates this directory if it is missing, and reports a failure to do so. */
 static bool is_written_to(const struct hf_import *m, const char *directory)
 {
     const json_t *file;
@@ -154,7 +161,7 @@ static bool is_written_to(const struct hf_import *m, const char *directory)
     return false;
 }
 
-/* No host can write a note to a storage that has no driver, and none cleans it up by that URI. */
+/* Without a driver, no mount or permission makes a note possible. */
 static bool has_driver(const struct hf_import *m, const char *uri)
 {
     const struct hf_config *config = m->places->config;
@@ -170,25 +177,35 @@ static enum hf_status refuse_restore_point(void *plan, const json_t *job, const 
     if (series == NULL || strstr(series, "/point-") == NULL ||
         hf_export_has_ended(plan, job, false))
         return HF_OK;
-    return hf_error_set(err, HF_INVALID, "%.300s is in a mirror, whose cleanup reads no notes",
+    return hf_error_set(err, HF_CONFLICT,
+                        "a job may restore %.250s until its own checkpoints have replaced it, and "
+                        "a mirror's cleanup reads no notes",
                         directory);
 }
 
-enum hf_status hf_import_check_lenders(const struct hf_import *m, struct hf_error *err)
+enum hf_status hf_import_check_lenders(const struct hf_import *m, struct hf_error *impossible,
+                                       struct hf_error *err)
 {
     json_auto_t *loans = json_object();
     const char *lender;
     json_t *unused;
 
-    const enum hf_status status = find_loans(m, "", loans, err);
+    enum hf_status status = hf_import_each_pointer(m->plan, refuse_restore_point, m->plan, err);
+    if (status == HF_OK)
+        status = find_loans(m, "", loans, err);
     if (status != HF_OK)
         return status;
     json_object_foreach(loans, lender, unused)
     {
-        if (has_driver(m, lender) && !is_readable(m, lender) && !is_written_to(m, lender))
+        if (!has_driver(m, lender))
+            hf_error_set(
+                impossible, HF_INVALID,
+                "Holdfast has no driver for %.300s. If that is S3, add its scheme to s3.schemes",
+                lender);
+        else if (!is_readable(m, lender) && !is_written_to(m, lender))
             return hf_error_set(err, HF_UNAVAILABLE, "%.300s cannot be read from here", lender);
     }
-    return hf_import_each_pointer(m->plan, refuse_restore_point, m->plan, err);
+    return HF_OK;
 }
 
 enum hf_status hf_import_note_loans(const struct hf_import *m, const char *store_id,

@@ -98,6 +98,17 @@ def retired(world):
     yield
 
 
+@contextlib.contextmanager
+def blocked_notes(world):
+    """A file is in the place of the directory for the notes of an import."""
+    blocker = world.dir / "checkpoints/.holdfast/borrowers"
+    blocker.touch(exist_ok=False)
+    try:
+        yield
+    finally:
+        blocker.unlink()
+
+
 def only(options, line, code=0):
     return Baseline(line, code, only=options)
 
@@ -236,6 +247,8 @@ BASELINES = {
                "--from kubernetes --to zookeeper:{zookeeper} --cluster-id legacy",
                f"legacy.export --undo --to kubernetes {IMPORTED}",
                only("in", "--in kubernetes --to holdfast --cluster-id legacy"), only("kubernetes", "--kubernetes --to holdfast --cluster-id legacy"),
+               Baseline("--from kubernetes --to zookeeper:{zookeeper} --cluster-id legacy --storage-dir {s3}/target --config {etc}/old-store.yaml --move", 8,
+                        blocked_notes, only="allow-missing-notes"),
                only("holdfast", "--holdfast --to kubernetes --cluster-id stopped"),
                only("wait", "--from kubernetes --to holdfast --cluster-id running", code=5)],
     "repair": ["--kubernetes --cluster-id broken", f"{ZOOKEEPER} --cluster-id zoo_broken", "{repair} --undo --kubernetes --cluster-id repaired",

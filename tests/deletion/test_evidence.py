@@ -12,6 +12,7 @@ from tests.deletion.sandbox import CRON
 from tests.deletion.scenario import FIXED_ID, JOB_A, JOB_B, PluginJob, Scenario
 from tests.lib import messages
 from tests.lib.failure import require
+from tests.lib.fake_s3 import ACCESS_DENIED
 from tests.lib.loopback_http import Response
 
 CONFLICT, UNAVAILABLE = 5, 8
@@ -519,7 +520,7 @@ class Notes(Evidence):
             result = self.attempt("checkpoints", "delete", start, "--ended", user=CRON)
             self.assertEqual((result.code, os.path.exists(f"{start}/_metadata")), (code, code != 0), self.explain(""))
 
-    def test_a_move_that_cannot_leave_a_note_is_announced_and_reported(self):
+    def test_a_move_that_cannot_leave_a_note_is_announced_and_refused(self):
         point = f"{self.storage.root}/mirror/mirror-{JOB_A}-{'1' * 16}/point-3"
         for start in f"file:/not/mounted/{JOB_A}/chk-3", f"file:/not/mounted/{SAVEPOINT}", f"hdfs://unconfigured/flink/{JOB_A}/chk-3", f"file:{point}", f"file:/not{point}":
             with self.subTest(start):
@@ -527,9 +528,33 @@ class Notes(Evidence):
                 self.checkpoint(os.path.dirname(point), 3, name="point-3")
                 self.kubernetes.add("green", JOB_B, GRAPH, flink_format.job_graph("green", claims=start), "0" * 12)
                 move = "import", "--from", "kubernetes", "--to", "holdfast", "--cluster-id", "green", "--move"
-                planned, moved = self.prepare(*move, "--dry-run"), self.attempt(*move)
-                self.check(moved.code == UNAVAILABLE and messages.MOVE_IS_COMPLETE in moved.output, "the move hides the missing note")
-                self.assertIn("--move will exit with code 8", planned.output)
+                planned, moved = self.attempt(*move, "--dry-run"), self.attempt(*move)
+                self.assertEqual((planned.code, "holdfast undo" in moved.output), (UNAVAILABLE, False) if point in start else (0, True))
+                self.check(moved.code == UNAVAILABLE and "add --allow-missing-notes" in moved.output, "the move hides the missing note")
+                self.assertIn("--allow-missing-notes", planned.output)
+                self.assertNotIn(JOB_B, self.prepare("jobs", "-A", "-o", "json").output)
+                self.assertIn(JOB_B, self.prepare(*move[:-1], "--dry-run").output)
+                self.assertIn(messages.NO_NOTE, self.prepare(*move, "--allow-missing-notes").output)
+                self.assertIn(JOB_B, self.prepare("jobs", "-A", "-o", "json").output)
+
+    def test_the_note_of_a_move_stops_a_retention_that_is_confined_to_the_checkpoints(self):
+        for to, name, is_new in (self.zookeeper.location, f"{JOB_A}/chk-3", False), ("holdfast", f"{JOB_A}/chk-3", False), (self.zookeeper.location, SAVEPOINT, True):
+            self.reset(in_bucket=True)
+            start = self.checkpoint(os.path.dirname(f"{self.deep}/{name}"), 3, name=os.path.basename(name))
+            if is_new:
+                self.move_new_job(start, to)
+            else:
+                self.store_job(self.kubernetes, "green", JOB_A, start)
+                self.prepare("import", "--from", "kubernetes", "--to", to, "--cluster-id", "green", "--move")
+            self.sandbox.bucket.server.before_request = lambda request: None if "teams/a/" in f"{request.path}{request.query}" or "delete" in request.query else ACCESS_DENIED
+            result = self.retain_on_kubernetes()
+            self.check(result.code == UNAVAILABLE and "/.holdfast/borrowers/" in result.output, "no note stopped the retention")
+            self.assert_intact(start)
+            self.sandbox.bucket.server.before_request = None
+
+    def test_the_plan_of_a_move_names_a_scheme_without_a_driver(self):
+        self.kubernetes.add("green", JOB_B, GRAPH, flink_format.job_graph("green", claims=f"ceph://bucket/{JOB_A}/chk-3"), "0" * 12)
+        self.assertIn("Without a note there", self.prepare("import", "--from", "kubernetes", "--to", "holdfast", "--cluster-id", "green", "--move", "--dry-run").output)
 
     def test_an_import_notes_a_claim_that_only_the_serialized_checkpoint_shows(self):
         lent = self.lender(self.deep)
@@ -563,8 +588,22 @@ class UnexplainedHaFiles(Evidence):
             self.check(result.code == UNAVAILABLE and "--ended-cluster billing" in result.output, "no remedy is shown")
             self.assertEqual(self.attempt("checkpoints", "delete", stopped, *self.kubernetes.options).code, UNAVAILABLE)
             self.assert_intact(stopped)
-        run = self.undo_id(self.prepare("checkpoints", "delete", stopped, "--ended", *self.kubernetes.options, "--apply"))
-        self.assertEqual(self.attempt("gc", "purge", run, *self.kubernetes.options).code, UNAVAILABLE)
+        deleted = self.prepare("checkpoints", "delete", stopped, "--ended", *self.kubernetes.options, "--apply")
+        self.assertIn("whether another job starts", deleted.output)
+        self.assertEqual(self.attempt("gc", "purge", self.undo_id(deleted), *self.kubernetes.options).code, UNAVAILABLE)
+
+    def test_ha_files_with_the_id_of_an_ended_job_are_reported_and_hold_the_trash(self):
+        for in_bucket in False, True:
+            self.reset(in_bucket=in_bucket)
+            self.store_job(self.zookeeper, "billing", JOB_A, stopped := self.checkpoint(f"{self.cp1}/{JOB_A}", 1))
+            self.clock.advance(wall=2 * DAY)
+            delete = "checkpoints", "delete", self.uri(stopped), "--ended", *self.kubernetes.options
+            self.assertIn("whether cluster billing has ended", self.prepare(*delete).output)
+            run = self.undo_id(self.prepare(*delete, "--apply"))
+            for sources in (), self.kubernetes.options:
+                self.assertEqual(self.attempt("gc", "purge", run, *sources).code, 5, self.explain(""))
+            self.prepare("undo", run)
+            self.assert_intact(stopped)
 
     def test_a_corrupt_leftover_of_a_listed_cluster_does_not_stop_a_retention(self):
         self.store_job(self.zookeeper, "billing", JOB_A, self.checkpoint(f"{self.cp1}/{JOB_A}", 1))

@@ -435,13 +435,28 @@ class Users(Tree):
             self.run_as(FLINK, "checkpoints", "delete", start, "--ended", "--yes", code=8 if is_graph_denied else 5)
             self.assert_intact(start)
 
-    def test_a_move_without_a_note_completes_and_is_reported(self):
+    def test_a_note_that_leads_to_a_forbidden_directory_is_not_reported_as_a_missing_mount(self):
+        start = self.checkpoint(f"{self.storage.root}/teams/b/checkpoints/{JOB_A}", 1)
+        self.store_job(self.kubernetes, "orders", JOB_A, start)
+        self.prepare("import", "--from", "kubernetes", "--to", self.zookeeper.location, "--cluster-id", "orders", "--move")
+        self.clock.advance(wall=2 * DAY)
+        give(self.storage.root)
+        give(self.storage.ha_directory, OPERATOR, directories=0o700, files=0o600)
+        self.assertIn("orders: Permission denied", self.run_as(FLINK, "checkpoints", "delete", start, "--ended", "--yes", code=8).output)
+
+    def test_a_move_without_a_note_keeps_the_source_until_the_note_can_be_written(self):
         far = f"{self.storage.root}/teams/b/checkpoints"
         self.store_job(self.kubernetes, "orders", JOB_A, self.checkpoint(f"{far}/{JOB_A}", 1))
         give(self.storage.root, group=SHARED, directories=0o775)
-        result = self.run_as(OPERATOR, "import", "--from", "kubernetes", "--kubeconfig", self.sandbox.kubeconfig, "--to", "holdfast", "--cluster-id", "orders",
-                             "--move", "--yes", code=8)
-        self.assertIn(messages.MOVE_IS_COMPLETE, result.output)
+        move = "import", "--from", "kubernetes", "--kubeconfig", self.sandbox.kubeconfig, "--to", "holdfast", "--cluster-id", "orders", "--move", "--yes"
+        self.run_as(OPERATOR, *move, code=8)
+        self.clock.advance(wall=40 * DAY)
+        self.prepare("gc", "run", "--folder", far, "--older-than", "30d", *self.kubernetes.options, "--apply")
+        self.assert_intact(f"{far}/{JOB_A}/chk-1")
+        os.makedirs(f"{far}/.holdfast", exist_ok=True)
+        give(far, group=SHARED, directories=0o775)
+        self.run_as(OPERATOR, *move)
+        self.assertTrue(glob.glob(f"{far}/.holdfast/borrowers/*"))
         self.run_as(OPERATOR, "checkpoints", "verify", "orders", JOB_A)
 
     def test_a_checkpoint_is_restored_only_if_its_plan_can_record_that(self):
