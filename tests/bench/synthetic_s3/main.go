@@ -273,11 +273,17 @@ func serve(w http.ResponseWriter, r *http.Request) {
 		return
 	}
 	var body []byte
+	var err error
 	if r.ContentLength >= 0 {
 		body = make([]byte, r.ContentLength)
-		io.ReadFull(r.Body, body)
+		_, err = io.ReadFull(r.Body, body)
 	} else {
-		body, _ = io.ReadAll(r.Body)
+		body, err = io.ReadAll(r.Body)
+	}
+	// S3 stores nothing if the client is killed during an upload.
+	if err != nil {
+		http.Error(w, "IncompleteBody", http.StatusBadRequest)
+		return
 	}
 	out := buffers.Get().(*bytes.Buffer)
 	defer buffers.Put(out)
