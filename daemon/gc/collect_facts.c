@@ -177,9 +177,22 @@ bool hf_collect_borrowers(struct hf_collect_task *task, struct hf_keyspace ks, c
 
 /* ---------------------------------------------------------------------------- discards */
 
-/* The latest time at which the _metadata of a discard can have been written. The completion of the
- * job's next checkpoint allows for a storage whose clock is ahead. A restored checkpoint has no
- * completion time. It was written before its discard's start time, if any, and before that was recorded. */
+/* A restored checkpoint has no completion time. It was written before its discard's start time, if any, and
+ * before the discard was recorded. */
+static uint64_t own_time(struct hf_keyspace ks, const struct hf_entry *entry,
+                         const struct hf_checkpoint_info *discard, uint64_t now_ms)
+{
+    if (discard->completed_ms != 0)
+        return discard->completed_ms;
+    if (discard->started_ms != 0)
+        return discard->started_ms;
+    const uint64_t recorded_ms = hf_times_of(ks, entry->mod_revision, now_ms);
+    return recorded_ms != 0 ? recorded_ms : now_ms;
+}
+
+/* The latest time at which the _metadata of a discard can have been written. The checkpoint occupied its path
+ * until the one with the next ID completed, which allows for a storage whose clock is ahead. Any later
+ * checkpoint may have completed after another job reused the path, so it can only lower the limit. */
 static uint64_t written_by(struct hf_keyspace ks, const struct hf_collect_task *task,
                            const struct hf_walk *at, const struct hf_checkpoint_info *discard,
                            uint64_t now_ms)
@@ -198,15 +211,11 @@ static uint64_t written_by(struct hf_keyspace ks, const struct hf_collect_task *
             has_next = hf_walk_step(&walk);
         }
     }
-    if (has_next && hf_checkpoint_decode(walk.entry.value, &next) &&
-        next.completed_ms > discard->completed_ms)
-        return next.completed_ms;
-    if (discard->completed_ms != 0)
-        return discard->completed_ms;
-    if (discard->started_ms != 0)
-        return discard->started_ms;
-    uint64_t recorded_ms = hf_times_of(ks, at->entry.mod_revision, now_ms);
-    return recorded_ms != 0 ? recorded_ms : now_ms;
+    const uint64_t own_ms = own_time(ks, &at->entry, discard, now_ms);
+    if (!has_next || !hf_checkpoint_decode(walk.entry.value, &next) ||
+        next.completed_ms <= discard->completed_ms)
+        return own_ms;
+    return next.id == discard->id + 1 || next.completed_ms < own_ms ? next.completed_ms : own_ms;
 }
 
 /* The job directory of a pointer "…/<any job ID>/chk-<id>". A claimed checkpoint is in the

@@ -1,4 +1,5 @@
 """A recorded discard deletes the checkpoint that it was recorded for, and no other. Pins are honored."""
+import itertools
 import os
 import shutil
 import threading
@@ -76,6 +77,33 @@ class Discards(Scenario):
         self.wait(2 * DAY)
         self.wait(30 * DAY)
         self.assert_intact(later)
+
+    def test_later_checkpoints_do_not_extend_a_discard_to_a_new_checkpoint_at_its_path(self):
+        for in_bucket, is_claimed, has_later_discard in itertools.product((False, True), repeat=3):
+            self.reset(in_bucket=in_bucket)
+            job = PluginJob(self, "orders", FIXED_ID, self.cp1)
+            if is_claimed:
+                first = self.checkpoint(f"{self.cp1}/{JOB_A}", 1)
+                job.session.add_checkpoint(FIXED_ID, Pointer(1, self.uri(first), True), 0, 0)
+            else:
+                first = job.complete(1)
+            second = job.complete(2, deletes=first, reports=False)
+            self.clock.advance(wall=10)
+            later = self.checkpoint(os.path.dirname(first), 1)
+            self.clock.advance(wall=10)
+            third = job.complete(3, deletes=second)
+            job.complete(4, deletes=third, reports=not has_later_discard)
+            self.run_daemon_for(2 * HOUR)
+            self.assert_intact(later)
+
+    def test_a_discard_allows_for_a_storage_clock_that_is_ahead(self):
+        job = PluginJob(self, "orders", JOB_A, self.cp1)
+        first = job.complete(1)
+        os.utime(f"{first}/_metadata", (self.clock.now() + 5,) * 2)
+        self.clock.advance(wall=10)
+        job.complete(2)
+        self.run_daemon_for(2 * HOUR)
+        self.assert_deleted(f"{first}/_metadata")
 
     def test_discard_of_a_claimed_checkpoint_keeps_the_shared_files(self):
         """The claiming job has ended, so no root references the file that its retained checkpoint uses."""
