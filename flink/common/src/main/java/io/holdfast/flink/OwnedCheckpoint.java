@@ -31,14 +31,21 @@ final class OwnedCheckpoint extends CompletedCheckpoint {
     private final transient CheckpointProperties restoredProperties;
     private final transient DeletionTracker tracker;
     private final transient JobState job;
+    /** Null unless an earlier leader has left the deletion. */
+    private final transient DiscardedMetadata leftover;
 
     OwnedCheckpoint(CompletedCheckpoint from, DeletionTracker tracker, JobState job) {
+        this(from, tracker, job, null);
+    }
+
+    OwnedCheckpoint(CompletedCheckpoint from, DeletionTracker tracker, JobState job, DiscardedMetadata leftover) {
         super(
                 from.getJobId(), from.getCheckpointID(), from.getTimestamp(), from.getCompletionTimestamp(), from.getOperatorStates(),
                 from.getMasterHookStates(), from.getProperties(), locationOf(from), from.getStatistic());
         this.restoredProperties = restoredPropertiesOf(from);
         this.tracker = tracker;
         this.job = job;
+        this.leftover = leftover;
     }
 
     /** Flink has no getter for it. The name is part of the serialized form, and is the same in all versions. */
@@ -143,8 +150,10 @@ final class OwnedCheckpoint extends CompletedCheckpoint {
             tracker.afterPending(
                     () -> {
                         try {
-                            patiently(getMetadataHandle());
-                            removeFolder();
+                            if (leftover == null || !leftover.mayBeReplaced()) {
+                                patiently(getMetadataHandle());
+                                removeFolder();
+                            }
                             job.objects.release(getCheckpointID());
                             job.discards.finished(getCheckpointID());
                             last.complete(null);

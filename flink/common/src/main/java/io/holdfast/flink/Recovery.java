@@ -279,7 +279,7 @@ public final class Recovery {
         }
     }
 
-    /** Checkpoints whose deletion an earlier leadership has begun or meant to begin. */
+    /** Checkpoints whose deletion an earlier leader has left unfinished. */
     private List<CompletedCheckpoint> leftovers(JobState job, JobState.Seen seen, DeletionTracker tracker) {
         List<CompletedCheckpoint> leftovers = new ArrayList<>();
         for (JsonNode entry : seen.listed.path("discards")) {
@@ -290,7 +290,14 @@ public final class Recovery {
             }
             try {
                 CheckpointReader.Loaded read = seen.take(id);
-                leftovers.add(new OwnedCheckpoint((read == null ? job.reader.discarded(entry, seen.listed) : read).checkpoint, tracker, job));
+                CompletedCheckpoint checkpoint = (read == null ? job.reader.discarded(entry, seen.listed) : read).checkpoint;
+                DiscardedMetadata metadata = new DiscardedMetadata(entry, seen.listed);
+                if (metadata.mayBeReplaced()) {
+                    LOG.warn("Holdfast: {} is kept, because its _metadata is newer than subsumed checkpoint {} of job {}",
+                            checkpoint.getExternalPointer(), id, job.job);
+                } else {
+                    leftovers.add(new OwnedCheckpoint(checkpoint, tracker, job, metadata));
+                }
             } catch (Unreadable e) {
                 if (e.getCause() instanceof java.io.FileNotFoundException) {
                     job.discards.begun(id);

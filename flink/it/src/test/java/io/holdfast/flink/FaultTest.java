@@ -28,6 +28,7 @@ import org.junit.jupiter.api.Timeout;
 
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.HashSet;
@@ -452,7 +453,7 @@ class FaultTest extends Leading {
         byte[] metadata = Files.readAllBytes(folder.resolve("chk-1/_metadata"));
         add(store, 2);
         Files.createDirectories(folder.resolve("chk-1"));
-        Files.write(folder.resolve("chk-1/_metadata"), metadata);
+        Files.setLastModifiedTime(Files.write(folder.resolve("chk-1/_metadata"), metadata), FileTime.fromMillis(2001));
         daemon.bounce();
         events.expect("grant", "revoke", "grant");
         CompletedCheckpointStore next = store();
@@ -462,6 +463,40 @@ class FaultTest extends Leading {
         assertFalse(Files.exists(folder.resolve("chk-2")));
         add(next, 4);
         assertEquals(List.of(3L), daemon.discards(JOB.toHexString()), "1 and 2 are struck off");
+    }
+
+    @Test
+    void unreported_discard_spares_a_checkpoint_that_another_cluster_wrote_to_its_path() throws Exception {
+        CompletedCheckpointStore store = store();
+        add(store, 1);
+        add(store, 2);
+        Path later = writeLaterCheckpoint(1);
+        daemon.bounce();
+        events.expect("grant", "revoke", "grant");
+        add(store(), 3);
+        assertTrue(Files.exists(later));
+    }
+
+    @Test
+    void recovered_discard_spares_a_checkpoint_that_is_written_to_its_path_afterwards() throws Exception {
+        CompletedCheckpointStore store = store();
+        add(store, 1);
+        Path object = object(JOB, 1);
+        byte[] content = Files.readAllBytes(object);
+        add(store, 2);
+        Files.write(object, content);
+        daemon.bounce();
+        events.expect("grant", "revoke", "grant");
+        CompletedCheckpointStore next = store();
+        Path later = writeLaterCheckpoint(1);
+        add(next, 3);
+        assertTrue(Files.exists(later));
+        assertFalse(Files.exists(object));
+    }
+
+    private Path writeLaterCheckpoint(long id) throws Exception {
+        checkpoint(id);
+        return Files.setLastModifiedTime(folder.resolve("chk-" + id + "/_metadata"), FileTime.fromMillis(9000));
     }
 
     @Test

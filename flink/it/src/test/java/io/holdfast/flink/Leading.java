@@ -24,6 +24,7 @@ import java.io.DataOutputStream;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.nio.file.attribute.FileTime;
 import java.util.ArrayList;
 import java.util.Collections;
 import java.util.List;
@@ -107,6 +108,7 @@ abstract class Leading {
             Checkpoints.storeCheckpointMetadata(
                     new CheckpointMetadata(id, Collections.emptyList(), Collections.emptyList()), out);
         }
+        Files.setLastModifiedTime(chk.resolve("_metadata"), FileTime.fromMillis(2000 + id));
         return new CompletedCheckpoint(
                 job, id, 1000 + id, 2000 + id, Collections.emptyMap(), null,
                 CheckpointProperties.forCheckpoint(CheckpointRetentionPolicy.NEVER_RETAIN_AFTER_TERMINATION),
