@@ -16,6 +16,8 @@ enum {
     /* Least age of files to delete when it is not known whether the job runs: no checkpoint
      * takes longer than a day. */
     UNKNOWN_AGE_MS = 24 * 3600 * 1000,
+    /* Between a JobManager and the storage. */
+    CLOCK_SKEW_MS = 60 * 1000,
 };
 
 bool hf_collect_is_due(struct hf_keyspace ks, const struct hf_entry *discard, uint64_t grace_ms,
@@ -190,7 +192,7 @@ static uint64_t own_time(struct hf_keyspace ks, const struct hf_entry *entry,
     return recorded_ms != 0 ? recorded_ms : now_ms;
 }
 
-/* The latest time at which the _metadata of a discard can have been written. The checkpoint occupied its path
+/* The latest time at which the _metadata of a discard can have been written. A subsumed checkpoint occupied its path
  * until the one with the next ID completed, which allows for a storage whose clock is ahead. Any later
  * checkpoint may have completed after another job reused the path, so it can only lower the limit. */
 static uint64_t written_by(struct hf_keyspace ks, const struct hf_collect_task *task,
@@ -215,7 +217,9 @@ static uint64_t written_by(struct hf_keyspace ks, const struct hf_collect_task *
     if (!has_next || !hf_checkpoint_decode(walk.entry.value, &next) ||
         next.completed_ms <= discard->completed_ms)
         return own_ms;
-    return next.id == discard->id + 1 || next.completed_ms < own_ms ? next.completed_ms : own_ms;
+    const bool may_raise = next.id == discard->id + 1 && discard->quarantined.size == 0;
+    const uint64_t most_ms = own_ms + (may_raise ? CLOCK_SKEW_MS : 0);
+    return next.completed_ms < most_ms ? next.completed_ms : most_ms;
 }
 
 /* The job directory of a pointer "…/<any job ID>/chk-<id>". A claimed checkpoint is in the

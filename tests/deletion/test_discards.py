@@ -96,6 +96,28 @@ class Discards(Scenario):
             self.run_daemon_for(2 * HOUR)
             self.assert_intact(later)
 
+    def test_a_claimed_checkpoint_that_is_removed_or_quarantined_spares_a_later_one_at_its_path(self):
+        for is_quarantined in False, True:
+            self.reset()
+            claimed, _ = self.cancelled_job()
+            self.wait(HOUR)
+            green = PluginJob(self, "green", JOB_B, self.cp1)
+            green.session.add_checkpoint(JOB_B, Pointer(1, self.uri(claimed), True), 0, 0)
+            if is_quarantined:
+                green.session.call("POST", f"/jobs/{JOB_B}/checkpoints/1/quarantine", {"reason": "missing"})
+            else:
+                green.session.call("DELETE", f"/jobs/{JOB_B}/checkpoints/1")
+            shutil.rmtree(claimed)
+            self.clock.advance(wall=10)
+            later = self.checkpoint(os.path.dirname(claimed), 1)
+            self.clock.advance(wall=10)
+            if is_quarantined:
+                green.complete(2)
+            green.cancel(delete_cluster=True)
+            self.wait(2 * DAY)
+            self.wait(30 * DAY)
+            self.assert_intact(later)
+
     def test_a_discard_allows_for_a_storage_clock_that_is_ahead(self):
         job = PluginJob(self, "orders", JOB_A, self.cp1)
         first = job.complete(1)
