@@ -16,8 +16,6 @@ enum {
     /* Least age of files to delete when it is not known whether the job runs: no checkpoint
      * takes longer than a day. */
     UNKNOWN_AGE_MS = 24 * 3600 * 1000,
-    /* Between a JobManager and the storage. */
-    CLOCK_SKEW_MS = 60 * 1000,
 };
 
 bool hf_collect_is_due(struct hf_keyspace ks, const struct hf_entry *discard, uint64_t grace_ms,
@@ -181,20 +179,16 @@ bool hf_collect_borrowers(struct hf_collect_task *task, struct hf_keyspace ks, c
 
 /* A restored checkpoint has no completion time. It was written before its discard's start time, if any, and
  * before the discard was recorded. */
-static uint64_t own_time(struct hf_keyspace ks, const struct hf_entry *entry,
-                         const struct hf_checkpoint_info *discard, uint64_t now_ms)
+static uint64_t own_time(const struct hf_checkpoint_info *discard, uint64_t recorded_ms)
 {
     if (discard->completed_ms != 0)
         return discard->completed_ms;
-    if (discard->started_ms != 0)
-        return discard->started_ms;
-    const uint64_t recorded_ms = hf_times_of(ks, entry->mod_revision, now_ms);
-    return recorded_ms != 0 ? recorded_ms : now_ms;
+    return discard->started_ms != 0 ? discard->started_ms : recorded_ms;
 }
 
-/* The latest time at which the _metadata of a discard can have been written. A subsumed checkpoint occupied its path
- * until the one with the next ID completed, which allows for a storage whose clock is ahead. Any later
- * checkpoint may have completed after another job reused the path, so it can only lower the limit. */
+/* The latest time at which the _metadata of a discard can have been written. The checkpoint occupied its
+ * path until its discard was recorded or the next ID completed, which allows for a storage whose clock is
+ * ahead. A higher ID may have completed after another job reused the path, so it can only lower the limit. */
 static uint64_t written_by(struct hf_keyspace ks, const struct hf_collect_task *task,
                            const struct hf_walk *at, const struct hf_checkpoint_info *discard,
                            uint64_t now_ms)
@@ -213,12 +207,14 @@ static uint64_t written_by(struct hf_keyspace ks, const struct hf_collect_task *
             has_next = hf_walk_step(&walk);
         }
     }
-    const uint64_t own_ms = own_time(ks, &at->entry, discard, now_ms);
+    const uint64_t noted_ms = hf_times_of(ks, at->entry.mod_revision, now_ms);
+    const uint64_t recorded_ms = noted_ms != 0 ? noted_ms : now_ms;
+    const uint64_t own_ms = own_time(discard, recorded_ms);
     if (!has_next || !hf_checkpoint_decode(walk.entry.value, &next) ||
         next.completed_ms <= discard->completed_ms)
         return own_ms;
     const bool may_raise = next.id == discard->id + 1 && discard->quarantined.size == 0;
-    const uint64_t most_ms = own_ms + (may_raise ? CLOCK_SKEW_MS : 0);
+    const uint64_t most_ms = may_raise && recorded_ms > own_ms ? recorded_ms : own_ms;
     return next.completed_ms < most_ms ? next.completed_ms : most_ms;
 }
 

@@ -9,7 +9,7 @@ import java.util.List;
 
 /**
  * The {@code _metadata} of a discard that an earlier leader has left. That leader may have deleted the file without reporting it, and
- * another cluster with the same job ID may have reused the path since. The daemon applies the same rule (daemon/gc/collect_facts.c).
+ * another cluster with the same job ID may have reused the path since. The completion of the next ID allows for clock skew.
  */
 final class DiscardedMetadata {
     private static final long CLOCK_SKEW_MS = 60_000;
