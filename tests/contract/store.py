@@ -215,7 +215,9 @@ def main():
         raise Failure(f"{program} is not built")
     if args.names:
         os.environ["HF_TEST_NAMES"] = str(args.names)
-    command = [CRITERION, program, "--jobs", JOBS, "--filter", args.filter or f"{suites}/{'!(lists_*)' if args.no_lists else '*'}"] + ["--verbose"] * args.verbose
+    # Azurite has one thread. With parallel cases on a busy machine, the requests on new connections time out.
+    jobs = "1" if args.store == "azure" else JOBS
+    command = [CRITERION, program, "--jobs", jobs, "--filter", args.filter or f"{suites}/{'!(lists_*)' if args.no_lists else '*'}"] + ["--verbose"] * args.verbose
     codes = []
     with tempfile.TemporaryDirectory(prefix=f"holdfast-{args.store}-") as work, several(servers(work)) as environments:
         for environment in environments:
