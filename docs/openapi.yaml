@@ -948,6 +948,7 @@ paths:
                         properties: {type: object, nullable: true}
                         inline: {type: string, nullable: true}
                         quarantined: {type: string, nullable: true}
+                        written_by_ms: {type: integer}
                       additionalProperties: true
                   revision: {type: integer}
                 additionalProperties: true

@@ -168,6 +168,7 @@ struct hf_checkpoint_info {
     bool discard_on_subsume;
     bool is_savepoint;
     bool is_synchronous;         /* stop-with-savepoint */
+    bool had_successor;          /* only in a discard; see store/discard_times.h */
     struct hf_bytes pointer;     /* external pointer, like file:/ckpt/<job>/chk-16 */
     struct hf_bytes properties;  /* JSON as the client sent it */
     struct hf_bytes inline_;     /* the metadata itself, where there is no external pointer */

@@ -15,6 +15,7 @@
 #include "base/memory.h"
 #include "base/mutant.h"
 #include "store/borrowed_files.h"
+#include "store/discard_times.h"
 #include "store/write_times.h"
 
 #include <inttypes.h>
@@ -30,9 +31,6 @@ static struct hf_key discard_key(const struct hf_cluster_ref *ref, const char *j
 {
     return hf_key_of(ref->path, "/jobs/%s/discards/%019" PRIu64, job, id);
 }
-
-/* A discard with this time deletes no file. 0 would mean that it has no time limit. */
-enum { EARLIEST_MS = 1 };
 
 static bool is_unusable(const struct hf_checkpoint_info *entry)
 {
@@ -76,7 +74,7 @@ size_t hf_retention_plan(const struct hf_checkpoint_info *entries, size_t count,
 }
 
 /* Whether a commit is a repeated one. A quarantine that came in between does not make it
- * another checkpoint, and neither does the start time of a restored one (retention_apply). */
+ * another checkpoint, and neither does the start time of a restored one (hf_discard_record_times). */
 static bool checkpoint_same(const struct hf_checkpoint_info *a, const struct hf_checkpoint_info *b)
 {
     return a->id == b->id &&
@@ -166,11 +164,8 @@ static enum hf_status retention_apply(struct hf_edit e, const char *job,
     for (size_t i = 0; i < count; i++) {
         if (!leaves[i])
             continue;
-        /* A restored checkpoint has no times. Its discard needs one that survives the job, to spare
-         * a later checkpoint at the same path. A quarantined one may have lost its path at any time. */
-        if (entries[i].started_ms == 0 && entries[i].completed_ms == 0)
-            entries[i].started_ms =
-                is_unusable(&entries[i]) ? EARLIEST_MS : commit->checkpoint.completed_ms;
+        hf_discard_record_times(&entries[i], commit->checkpoint.completed_ms,
+                                i + 1 < count && entries[i + 1].id == entries[i].id + 1);
         checkpoint_leave(e, job, &entries[i]);
         out->subsumed[out->subsumed_count++] = entries[i].id;
     }
@@ -341,10 +336,12 @@ enum hf_status hf_catalog_checkpoint_delete(struct hf_edit e, const char *job, u
     *out_removed = hf_key_get(e.ks, key.text, &entry) && hf_checkpoint_decode(entry.value, &info);
     if (*out_removed) {
         uint64_t noted_ms;
-        /* As in retention_apply. A time that is too early only keeps the files. */
-        if (info.started_ms == 0 && info.completed_ms == 0)
-            info.started_ms =
-                hf_times_last(e.ks, &(uint64_t){0}, &noted_ms) ? noted_ms : EARLIEST_MS;
+        /* A time that is too early only keeps the files. */
+        if (!hf_times_last(e.ks, &(uint64_t){0}, &noted_ms))
+            noted_ms = HF_DISCARD_EARLIEST_MS;
+        hf_discard_record_times(
+            &info, noted_ms,
+            hf_key_get(e.ks, checkpoint_key(e.ref, job, id + 1).text, &(struct hf_entry){0}));
         checkpoint_leave(e, job, &info);
         status = discards_hand_over(e, job, 1);
     }

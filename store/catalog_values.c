@@ -41,8 +41,8 @@ const struct hf_field hf_checkpoint_fields[] = {
     HF_FIELD(U64, struct hf_checkpoint_info, started_ms),
     HF_FIELD(U64, struct hf_checkpoint_info, completed_ms),
     HF_FIELD(U64, struct hf_checkpoint_info, size),
-    /* and the two behind it: is_savepoint, is_synchronous */
-    {HF_FIELD_FLAGS, offsetof(struct hf_checkpoint_info, discard_on_subsume), 3},
+    /* followed by is_savepoint, is_synchronous and had_successor */
+    {HF_FIELD_FLAGS, offsetof(struct hf_checkpoint_info, discard_on_subsume), 4},
     HF_FIELD(BYTES, struct hf_checkpoint_info, pointer),
     HF_FIELD(BYTES, struct hf_checkpoint_info, properties),
     HF_FIELD(BYTES, struct hf_checkpoint_info, inline_),

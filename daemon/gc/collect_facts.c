@@ -5,6 +5,7 @@
 #include "base/mutant.h"
 #include "store/claimed_discards.h"
 #include "store/clusters.h"
+#include "store/discard_times.h"
 #include "store/write_times.h"
 #include "store/yarn_records.h"
 
@@ -177,47 +178,6 @@ bool hf_collect_borrowers(struct hf_collect_task *task, struct hf_keyspace ks, c
 
 /* ---------------------------------------------------------------------------- discards */
 
-/* A restored checkpoint has no completion time. It was written before its discard's start time, if any, and
- * before the discard was recorded. */
-static uint64_t own_time(const struct hf_checkpoint_info *discard, uint64_t recorded_ms)
-{
-    if (discard->completed_ms != 0)
-        return discard->completed_ms;
-    return discard->started_ms != 0 ? discard->started_ms : recorded_ms;
-}
-
-/* The latest time at which the _metadata of a discard can have been written. The checkpoint occupied its
- * path until its discard was recorded or the next ID completed, which allows for a storage whose clock is
- * ahead. A higher ID may have completed after another job reused the path, so it can only lower the limit. */
-static uint64_t written_by(struct hf_keyspace ks, const struct hf_collect_task *task,
-                           const struct hf_walk *at, const struct hf_checkpoint_info *discard,
-                           uint64_t now_ms)
-{
-    struct hf_checkpoint_info next;
-    struct hf_walk walk = *at;
-    char suffix[64];
-    bool has_next = false;
-
-    /* The daemon's own list may continue with a later submission of the job. */
-    if (strncmp(at->prefix, HF_HANDED_PREFIX, strlen(HF_HANDED_PREFIX)) != 0) {
-        has_next = hf_walk_step(&walk);
-        if (!has_next) {
-            snprintf(suffix, sizeof suffix, "/jobs/%s/checkpoints/", task->id);
-            hf_walk_init(&walk, ks, task->cluster, suffix);
-            has_next = hf_walk_step(&walk);
-        }
-    }
-    const uint64_t noted_ms = hf_times_of(ks, at->entry.mod_revision, now_ms);
-    const uint64_t recorded_ms = noted_ms != 0 ? noted_ms : now_ms;
-    const uint64_t own_ms = own_time(discard, recorded_ms);
-    if (!has_next || !hf_checkpoint_decode(walk.entry.value, &next) ||
-        next.completed_ms <= discard->completed_ms)
-        return own_ms;
-    const bool may_raise = next.id == discard->id + 1 && discard->quarantined.size == 0;
-    const uint64_t most_ms = may_raise && recorded_ms > own_ms ? recorded_ms : own_ms;
-    return next.completed_ms < most_ms ? next.completed_ms : most_ms;
-}
-
 /* The job directory of a pointer "…/<any job ID>/chk-<id>". A claimed checkpoint is in the
  * directory of another job. */
 static bool directory_of(const struct hf_checkpoint_info *discard, struct hf_bytes *out)
@@ -268,7 +228,8 @@ static bool discards_take(struct hf_keyspace ks, const char *prefix, uint64_t no
             break;
         if (has_files && task->root == NULL && !hf_collect_task_root(task, directory))
             return false;
-        if (!hf_collect_task_discard(task, info.id, written_by(ks, task, &walk, &info, now_ms)))
+        if (!hf_collect_task_discard(task, info.id,
+                                     hf_discard_written_by(ks, &walk, &info, now_ms)))
             return false;
     }
     return true;

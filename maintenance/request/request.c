@@ -75,6 +75,18 @@ static void take_settings(const struct hf_gc_request *request, struct hf_gc_sett
     s->task_owned_age_ms = 7 * s->min_age_ms;
 }
 
+/* An older daemon reports no limit. Without any time, the limit covers no file. */
+static uint64_t written_by(const json_t *discard)
+{
+    static const char *const fields[] = {"written_by_ms", "completed_ms", "started_ms"};
+
+    for (size_t i = 0; i < sizeof fields / sizeof *fields; i++) {
+        if (hf_json_int(discard, fields[i]) > 0)
+            return (uint64_t)hf_json_int(discard, fields[i]);
+    }
+    return 1;
+}
+
 /* Checkpoints whose deletion Flink has begun and not reported as finished. */
 static enum hf_status take_discards(struct hf_gc_target *target, const json_t *discards,
                                     struct hf_error *err)
@@ -85,9 +97,8 @@ static enum hf_status take_discards(struct hf_gc_target *target, const json_t *d
 
     json_array_foreach(discards, i, entry)
     {
-        const char *time = hf_json_int(entry, "completed_ms") != 0 ? "completed_ms" : "started_ms";
         struct hf_gc_discard discard = {.uri = hf_json_text(entry, "pointer"),
-                                        .written_by_ms = (uint64_t)hf_json_int(entry, time)};
+                                        .written_by_ms = written_by(entry)};
         if (status == HF_OK)
             status = hf_gc_target_add_discard(target, &discard, err);
     }

@@ -15,6 +15,7 @@
 #include "rpc/sliced_call.h"
 #include "store/borrowed_files.h"
 #include "store/catalog_events.h"
+#include "store/discard_times.h"
 #include "store/events.h"
 #include "store/failsafe.h"
 
@@ -334,8 +335,14 @@ static void checkpoints_below(struct hf_keyspace ks, const char *path, struct hf
     snprintf(suffix, sizeof suffix, "/jobs/%s/%s/", call->params[2], what);
     hf_walk_init(&walk, ks, path, suffix);
     while (hf_walk_step(&walk)) {
-        if (hf_checkpoint_decode(walk.entry.value, &info))
-            json_array_append_new(list, checkpoint_json(&info));
+        if (!hf_checkpoint_decode(walk.entry.value, &info))
+            continue;
+        json_t *entry = checkpoint_json(&info);
+        if (strcmp(what, "discards") == 0)
+            json_object_set_new(entry, "written_by_ms",
+                                json_integer((json_int_t)hf_discard_written_by(
+                                    ks, &walk, &info, call->service->ops->wall_ms(call->service))));
+        json_array_append_new(list, entry);
     }
 }
 

@@ -118,14 +118,57 @@ class Discards(Scenario):
             self.wait(30 * DAY)
             self.assert_intact(later)
 
+    def each_collector(self):
+        """Resets the scenario, and yields a function that finishes the discards: first with the daemon, then with the CLI."""
+        for finish in lambda: self.run_daemon_for(2 * HOUR), lambda: self.prepare("gc", "run", "orders", JOB_A):
+            self.reset()
+            yield finish
+
     def test_a_discard_allows_for_a_storage_clock_that_is_ahead(self):
-        job = PluginJob(self, "orders", JOB_A, self.cp1)
-        first = job.complete(1)
-        os.utime(f"{first}/_metadata", (self.clock.now() + 5,) * 2)
-        self.clock.advance(wall=10)
-        job.complete(2)
-        self.run_daemon_for(2 * HOUR)
-        self.assert_deleted(f"{first}/_metadata")
+        for finish in self.each_collector():
+            job = PluginJob(self, "orders", JOB_A, self.cp1)
+            first = job.complete(1)
+            os.utime(f"{first}/_metadata", (self.clock.now() + 5,) * 2)
+            self.clock.advance(wall=10)
+            job.complete(2)
+            finish()
+            self.assert_deleted(f"{first}/_metadata")
+
+    def test_a_discard_allows_for_a_storage_clock_that_is_behind(self):
+        for finish in self.each_collector():
+            job = PluginJob(self, "orders", JOB_A, self.cp1)
+            first = job.complete(1)
+            self.clock.advance(wall=MINUTE)
+            job.complete(2, deletes=first, reports=False)
+            later = self.checkpoint(job.directory, 1)
+            os.utime(f"{later}/_metadata", (self.clock.now() - 10,) * 2)
+            finish()
+            self.assert_intact(later)
+
+    def test_a_checkpoint_after_a_removal_does_not_extend_the_discard(self):
+        for finish in self.each_collector():
+            job = PluginJob(self, "orders", JOB_A, self.cp1)
+            shutil.rmtree(job.complete(1))
+            job.session.call("DELETE", f"/jobs/{JOB_A}/checkpoints/1")
+            self.clock.advance(wall=10)
+            later = self.checkpoint(job.directory, 1)
+            self.clock.advance(wall=MINUTE)
+            job.complete(2)
+            finish()
+            self.assert_intact(later)
+
+    def test_a_discard_without_a_time_deletes_no_checkpoint(self):
+        """Older daemons have recorded such discards for all claimed checkpoints."""
+        for finish in self.each_collector():
+            job = PluginJob(self, "orders", JOB_A, self.cp1)
+            for number in 1, 2:
+                job.session.add_checkpoint(JOB_A, Pointer(number, self.uri(self.checkpoint(job.directory, number)), True), 0, 0)
+            shutil.rmtree(f"{job.directory}/chk-1")
+            self.clock.advance(wall=10)
+            later = self.checkpoint(job.directory, 1)
+            job.cancel()
+            finish()
+            self.assert_intact(later)
 
     def test_discard_of_a_claimed_checkpoint_keeps_the_shared_files(self):
         """The claiming job has ended, so no root references the file that its retained checkpoint uses."""

@@ -150,7 +150,7 @@ final class OwnedCheckpoint extends CompletedCheckpoint {
             tracker.afterPending(
                     () -> {
                         try {
-                            if (leftover == null || !leftover.mayBeReplaced()) {
+                            if (leftover == null || !leftover.mayBeReplaced(false)) {
                                 patiently(getMetadataHandle());
                                 removeFolder();
                             }

@@ -290,10 +290,11 @@ public final class Recovery {
             }
             try {
                 CheckpointReader.Loaded read = seen.take(id);
-                CompletedCheckpoint checkpoint = (read == null ? job.reader.discarded(entry, seen.listed) : read).checkpoint;
-                DiscardedMetadata metadata = new DiscardedMetadata(entry, seen.listed);
-                if (metadata.mayBeReplaced()) {
-                    LOG.warn("Holdfast: {} is kept, because its _metadata is newer than subsumed checkpoint {} of job {}",
+                CheckpointReader.Loaded loaded = read == null ? job.reader.discarded(entry, seen.listed) : read;
+                CompletedCheckpoint checkpoint = loaded.checkpoint;
+                DiscardedMetadata metadata = new DiscardedMetadata(entry);
+                if (metadata.mayBeReplaced(loaded.isFromMetadata)) {
+                    LOG.warn("Holdfast: {} is kept, because its _metadata may be newer than subsumed checkpoint {} of job {}",
                             checkpoint.getExternalPointer(), id, job.job);
                 } else {
                     leftovers.add(new OwnedCheckpoint(checkpoint, tracker, job, metadata));

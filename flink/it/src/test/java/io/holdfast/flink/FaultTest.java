@@ -26,6 +26,9 @@ import org.apache.flink.util.concurrent.Executors;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
 
+import java.io.IOException;
+import java.io.OutputStream;
+import java.io.UncheckedIOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
@@ -36,6 +39,8 @@ import java.util.List;
 import java.util.Optional;
 import java.util.Set;
 import java.util.UUID;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.TimeUnit;
 
 /** What the plugin does when answers are lost, late or bad. */
 @Timeout(60)
@@ -492,6 +497,32 @@ class FaultTest extends Leading {
         add(next, 3);
         assertTrue(Files.exists(later));
         assertFalse(Files.exists(object));
+    }
+
+    @Test
+    void discard_is_not_rebuilt_from_metadata_that_vanishes_before_its_time_is_checked() throws Exception {
+        CompletedCheckpointStore store = store();
+        add(store, 1);
+        add(store, 2);
+        Path later = writeLaterCheckpoint(1);
+        byte[] content = Files.readAllBytes(later);
+        Files.delete(later);
+        assertEquals(0, new ProcessBuilder("mkfifo", later.toString()).start().waitFor());
+        daemon.bounce();
+        events.expect("grant", "revoke", "grant");
+        CompletableFuture<Void> subsumed = CompletableFuture.runAsync(() -> {
+            try (OutputStream out = Files.newOutputStream(later)) { /* blocks until the recovery opens the file */
+                Files.delete(later);
+                out.write(content);
+            } catch (IOException e) {
+                throw new UncheckedIOException(e);
+            }
+        });
+        CompletedCheckpointStore next = store();
+        subsumed.get(30, TimeUnit.SECONDS);
+        add(next, 3);
+        add(next, 4);
+        assertEquals(List.of(1L, 3L), daemon.discards(JOB.toHexString()), "1 is left to the daemon");
     }
 
     private Path writeLaterCheckpoint(long id) throws Exception {
