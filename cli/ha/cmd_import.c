@@ -197,21 +197,21 @@ static bool requires_notes(const struct hf_cli *cli)
 /* Returns false if a required note is missing. */
 static bool note_loans(struct command *c, struct hf_error *why)
 {
-    struct hf_error impossible = {0};
+    struct hf_error tolerated = {0};
     json_auto_t *daemon = NULL;
 
     if (c->target.place.kind == HF_HA_HOLDFAST)
         (void)!hf_cli_get(c->target.cli, "/v1/status", &daemon, &(struct hf_error){0});
     const bool has_failed =
-        hf_import_note_loans(&c->target.import, hf_json_text(daemon, "store_id"), &impossible,
+        hf_import_note_loans(&c->target.import, hf_json_text(daemon, "store_id"), &tolerated,
                              why) != HF_OK;
     if (has_failed && requires_notes(c->target.cli))
         return false;
-    if (has_failed || impossible.status != HF_OK)
+    if (has_failed || tolerated.status != HF_OK)
         hf_cli_warn(
             "no note was left in a directory that the jobs reference: %s. Name the new HA "
             "service in each cleanup there%s",
-            has_failed ? why->text : impossible.text,
+            has_failed ? why->text : tolerated.text,
             c->target.cli->opt.move ? "" : " before you delete the source");
     return true;
 }
@@ -336,17 +336,16 @@ static int report(struct command *c, const char *result)
 /* Returns false if a required note is certain to fail, and warns of any other that may be missing. */
 static bool check_notes(const struct hf_import_target *t, struct hf_error *why)
 {
-    struct hf_error impossible = {0};
-    const enum hf_status status = hf_import_check_lenders(&t->import, &impossible, why);
+    const enum hf_status status = hf_import_check_lenders(&t->import, why);
 
     if (status == HF_CONFLICT && requires_notes(t->cli))
         return false;
-    if (status != HF_OK || impossible.status != HF_OK)
+    if (status != HF_OK)
         hf_cli_warn(
             "%s. Without a note there, a cleanup that does not name the new HA service can delete "
             "the jobs' files%s",
-            status != HF_OK ? why->text : impossible.text,
-            status != HF_OK && requires_notes(t->cli)
+            why->text,
+            requires_notes(t->cli)
                 ? ". If the note cannot be written, --move requires --allow-missing-notes"
                 : "");
     return true;
@@ -674,6 +673,6 @@ const struct hf_cli_command hf_command_import = {
               {8,
                "a result store, a job's JARs or rewritten paths were not checked; with --undo, a "
                "job at the import's source. Also if --move cannot leave the note "
-               "that protects the checkpoints on a supported storage"},
+               "that protects the checkpoints"},
               {10, "the archive is corrupt, or an imported job is not restorable"}},
 };

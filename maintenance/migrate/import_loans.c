@@ -12,7 +12,9 @@
 #include "maintenance/roots/locations.h"
 #include "maintenance/roots/stored_roots.h"
 
+#include <errno.h>
 #include <string.h>
+#include <sys/stat.h>
 
 /* The URI of the HA file at the target that points to the checkpoint, which may be NULL. Without a
  * serialized checkpoint, the job graph has a restore path. "": only the daemon has the pointer. */
@@ -59,10 +61,38 @@ static void add_file(void *arg, const char *uri)
     b->has_failed |= !hf_loan_set_add_snapshot(b->loans, b->target, directory);
 }
 
-/* On remote storage, the credentials of a later cleanup may confine its search to the checkpoint directory. */
-static bool needs_note(const char *lender, const char *target)
+/* Whether the users who may delete in `lender` can list `directory`. The import creates a missing directory. */
+static bool is_listable(const char *directory, const struct stat *lender)
 {
-    return hf_uri_is_remote(lender) || !hf_stored_search_reaches(lender, target);
+    struct stat st;
+
+    if (stat(directory, &st) != 0)
+        return errno == ENOENT;
+    const mode_t writers = lender->st_mode & 0222;
+    const mode_t needed = writers << 1 | writers >> 1;
+    return (st.st_mode & 0555) == 0555 ||
+           (st.st_uid == lender->st_uid && st.st_gid == lender->st_gid &&
+            (st.st_mode & needed) == needed);
+}
+
+/* Whether a cleanup with the mounts of this host finds the target without a note. On remote storage, its
+ * credentials may confine the search to the checkpoint directory. */
+static bool is_found_without_note(const char *lender, const char *target)
+{
+    char directory[HF_GC_FILES_PATH_MAX];
+    struct stat st;
+
+    if (hf_uri_is_remote(lender) || !hf_stored_search_reaches(lender, target))
+        return false;
+    if (stat(lender, &st) != 0)
+        return errno == ENOENT;
+    hf_text_copy(directory, sizeof directory, target);
+    while (strlen(directory) > 1 && !hf_path_is_below(lender, directory)) {
+        if (!is_listable(directory, &st))
+            return false;
+        hf_location_parent(directory, directory);
+    }
+    return true;
 }
 
 /* Each directory with a file of the snapshot must lead to the target, because Flink deletes the snapshot and
@@ -73,16 +103,12 @@ static enum hf_status add_snapshot(const struct hf_import *m, const json_t *job,
 {
     const char *directory =
         checkpoint != NULL ? hf_archived_directory(checkpoint) : restore_path_of(m, job);
-    json_auto_t *own = json_object();
-    struct borrowing b = {.loans = own, .has_failed = own == NULL};
+    struct borrowing b = {.loans = loans};
     const struct hf_references_options options = {
         .storages = m->places, .loans = loans, .on_borrowed = add_file, .on_borrowed_arg = &b};
     char snapshot[HF_GC_FILES_PATH_MAX];
     struct hf_references *references = NULL;
     struct hf_roots roots = {0};
-    const char *lender;
-    json_t *unused;
-    void *next;
 
     if (directory[0] == '\0' || !hf_location_spell(HF_BYTES_OF_STRING(directory), snapshot))
         return HF_OK;
@@ -90,7 +116,7 @@ static enum hf_status add_snapshot(const struct hf_import *m, const json_t *job,
         hf_location_parent(snapshot, snapshot);
     if (!name_target(m, ha_file_of(m, job, checkpoint), store_id, snapshot, b.target))
         b.target[0] = '\0';
-    b.has_failed |= !hf_loan_set_add_snapshot(own, b.target, snapshot);
+    b.has_failed |= !hf_loan_set_add_snapshot(loans, b.target, snapshot);
     hf_roots_add(&roots, &(struct hf_root){.state = HF_ROOT_DECLARED,
                                            .uri = directory,
                                            .object = hf_json_text(
@@ -98,14 +124,7 @@ static enum hf_status add_snapshot(const struct hf_import *m, const json_t *job,
     const enum hf_status status = hf_references_read(&roots, &options, &references, err);
     hf_references_free(references);
     hf_roots_release(&roots);
-    json_object_foreach_safe(own, next, lender, unused)
-    {
-        if (!needs_note(lender, b.target))
-            json_object_del(own, lender);
-    }
-    return json_object_update_recursive(loans, own) != 0 || b.has_failed
-               ? hf_error_set(err, HF_NO_MEMORY, "out of memory")
-               : status;
+    return b.has_failed ? hf_error_set(err, HF_NO_MEMORY, "out of memory") : status;
 }
 
 static enum hf_status find_loans(const struct hf_import *m, const char *store_id, json_t *loans,
@@ -161,12 +180,15 @@ static bool is_written_to(const struct hf_import *m, const char *directory)
     return false;
 }
 
-/* Without a driver, no mount or permission makes a note possible. */
-static bool has_driver(const struct hf_import *m, const char *uri)
+static enum hf_status check_driver(const struct hf_import *m, const char *uri, struct hf_error *err)
 {
     const struct hf_config *config = m->places->config;
 
-    return (config != NULL ? hf_registry_find_storage(uri, config) : hf_registry_find(uri)) != NULL;
+    if ((config != NULL ? hf_registry_find_storage(uri, config) : hf_registry_find(uri)) != NULL)
+        return HF_OK;
+    return hf_error_set(
+        err, HF_CONFLICT,
+        "Holdfast has no driver for %.300s. If that is S3, add its scheme to s3.schemes", uri);
 }
 
 static enum hf_status refuse_restore_point(void *plan, const json_t *job, const char *directory,
@@ -183,8 +205,7 @@ static enum hf_status refuse_restore_point(void *plan, const json_t *job, const 
                         directory);
 }
 
-enum hf_status hf_import_check_lenders(const struct hf_import *m, struct hf_error *impossible,
-                                       struct hf_error *err)
+enum hf_status hf_import_check_lenders(const struct hf_import *m, struct hf_error *err)
 {
     json_auto_t *loans = json_object();
     const char *lender;
@@ -197,19 +218,16 @@ enum hf_status hf_import_check_lenders(const struct hf_import *m, struct hf_erro
         return status;
     json_object_foreach(loans, lender, unused)
     {
-        if (!has_driver(m, lender))
-            hf_error_set(
-                impossible, HF_INVALID,
-                "Holdfast has no driver for %.300s. If that is S3, add its scheme to s3.schemes",
-                lender);
-        else if (!is_readable(m, lender) && !is_written_to(m, lender))
-            return hf_error_set(err, HF_UNAVAILABLE, "%.300s cannot be read from here", lender);
+        if (check_driver(m, lender, err) != HF_OK)
+            return err->status;
+        if (status == HF_OK && !is_readable(m, lender) && !is_written_to(m, lender))
+            status = hf_error_set(err, HF_UNAVAILABLE, "%.300s cannot be read from here", lender);
     }
-    return HF_OK;
+    return status;
 }
 
 enum hf_status hf_import_note_loans(const struct hf_import *m, const char *store_id,
-                                    struct hf_error *impossible, struct hf_error *err)
+                                    struct hf_error *tolerated, struct hf_error *err)
 {
     json_auto_t *loans = json_object();
     const char *lender;
@@ -228,10 +246,10 @@ enum hf_status hf_import_note_loans(const struct hf_import *m, const char *store
                 hf_borrower_note_add(m->places, lender, borrower, false, &why);
             if (status != HF_OK || noted == HF_OK)
                 continue;
-            if (has_driver(m, lender))
+            if (!is_found_without_note(lender, borrower))
                 status = hf_error_set(err, noted, "%s", why.text);
             else
-                hf_error_set(impossible, noted, "%s", why.text);
+                hf_error_set(tolerated, noted, "%s", why.text);
         }
     }
     return status == HF_OK ? hf_import_each_pointer(m->plan, refuse_restore_point, m->plan, err)

@@ -1253,4 +1253,4 @@ class JobsThatCannotStart(ImportScenario):
         self.with_a_jar(self.kubernetes)
         self.kubernetes.add("orders", JOB_A, 1, flink_format.completed_checkpoint(1, f"viewfs://elsewhere/{JOB_A}/chk-1", self.clock.now_ms(), True), "1" * 12)
         self.export(self.kubernetes)
-        self.succeed(*self.import_(self.kubernetes, self.daemon, "--move", "--rewrite", f"{self.uri(self.storage.ha_directory)}={self.uri(self.cp2)}"))
+        self.succeed(*self.import_(self.kubernetes, self.daemon, "--move", "--allow-missing-notes", "--rewrite", f"{self.uri(self.storage.ha_directory)}={self.uri(self.cp2)}"))
