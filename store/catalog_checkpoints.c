@@ -164,8 +164,12 @@ static enum hf_status retention_apply(struct hf_edit e, const char *job,
     for (size_t i = 0; i < count; i++) {
         if (!leaves[i])
             continue;
-        hf_discard_record_times(&entries[i], commit->checkpoint.completed_ms,
-                                i + 1 < count && entries[i + 1].id == entries[i].id + 1);
+        /* The newest entry never leaves. */
+        const struct hf_checkpoint_info *next = &entries[i + 1];
+        hf_discard_record_times(
+            &entries[i],
+            next->completed_ms != 0 ? next->completed_ms : commit->checkpoint.completed_ms,
+            next->id == entries[i].id + 1);
         checkpoint_leave(e, job, &entries[i]);
         out->subsumed[out->subsumed_count++] = entries[i].id;
     }

@@ -42,7 +42,7 @@ static uint64_t successor_time(struct hf_keyspace ks, const char *discards, uint
 uint64_t hf_discard_written_by(struct hf_keyspace ks, const struct hf_walk *at,
                                const struct hf_checkpoint_info *discard, uint64_t now_ms)
 {
-    enum { RESERVE_MAX_MS = 60 * 1000 };
+    enum { RESERVE_MAX_MS = 3600 * 1000 };
     const uint64_t own_ms = discard->completed_ms;
 
     if (own_ms == 0)
@@ -51,9 +51,8 @@ uint64_t hf_discard_written_by(struct hf_keyspace ks, const struct hf_walk *at,
         discard->had_successor ? successor_time(ks, at->prefix, discard->id) : 0;
     if (next_ms <= own_ms)
         return own_ms;
-    const uint64_t quarter_ms = (next_ms - own_ms) / 4;
-    const uint64_t allowed_ms =
-        next_ms - (quarter_ms < RESERVE_MAX_MS ? quarter_ms : RESERVE_MAX_MS);
+    const uint64_t third_ms = (next_ms - own_ms) / 3;
+    const uint64_t allowed_ms = next_ms - (third_ms < RESERVE_MAX_MS ? third_ms : RESERVE_MAX_MS);
     /* The clock of the successor's JobManager may be ahead too. */
     const uint64_t noted_ms = hf_times_of(ks, at->entry.mod_revision, now_ms);
     const uint64_t recorded_ms = noted_ms != 0 ? noted_ms : now_ms;
