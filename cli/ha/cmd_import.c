@@ -346,7 +346,7 @@ static bool check_notes(const struct hf_import_target *t, struct hf_error *why)
             "the jobs' files%s",
             why->text,
             requires_notes(t->cli)
-                ? ". If the note cannot be written, --move requires --allow-missing-notes"
+                ? ". If the note cannot be written, --move may require --allow-missing-notes"
                 : "");
     return true;
 }

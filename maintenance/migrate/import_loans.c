@@ -11,10 +11,14 @@
 #include "maintenance/roots/borrower_notes.h"
 #include "maintenance/roots/locations.h"
 #include "maintenance/roots/stored_roots.h"
+#include "maintenance/storage/denial.h"
+#include "maintenance/storage/files_folder.h"
+#include "maintenance/storage/mounts.h"
 
 #include <errno.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <sys/xattr.h>
 
 /* The URI of the HA file at the target that points to the checkpoint, which may be NULL. Without a
  * serialized checkpoint, the job graph has a restore path. "": only the daemon has the pointer. */
@@ -61,13 +65,13 @@ static void add_file(void *arg, const char *uri)
     b->has_failed |= !hf_loan_set_add_snapshot(b->loans, b->target, directory);
 }
 
-/* Whether the users who may delete in `lender` can list `directory`. The import creates a missing directory. */
+/* Whether the users who may delete in `lender` can list `directory`. With an ACL, the mode does not show that. */
 static bool is_listable(const char *directory, const struct stat *lender)
 {
     struct stat st;
 
-    if (stat(directory, &st) != 0)
-        return errno == ENOENT;
+    if (stat(directory, &st) != 0 || getxattr(directory, "system.posix_acl_access", NULL, 0) > 0)
+        return false;
     const mode_t writers = lender->st_mode & 0222;
     const mode_t needed = writers << 1 | writers >> 1;
     return (st.st_mode & 0555) == 0555 ||
@@ -85,14 +89,29 @@ static bool is_found_without_note(const char *lender, const char *target)
     if (hf_uri_is_remote(lender) || !hf_stored_search_reaches(lender, target))
         return false;
     if (stat(lender, &st) != 0)
-        return errno == ENOENT;
+        return errno == ENOENT && hf_mount_of_directory(lender) == HF_MOUNT_IN_USE;
     hf_text_copy(directory, sizeof directory, target);
-    while (strlen(directory) > 1 && !hf_path_is_below(lender, directory)) {
-        if (!is_listable(directory, &st))
-            return false;
+    while (is_listable(directory, &st)) {
+        if (strlen(directory) <= 1 || hf_path_is_below(lender, directory))
+            return true;
         hf_location_parent(directory, directory);
     }
-    return true;
+    return false;
+}
+
+/* Flink deletes the HA directory of a cluster that ends. If that left high-availability.storageDir empty, it
+ * would look like a missing mount, and the note would keep the checkpoints. */
+static void mark_volume(const char *target)
+{
+    struct hf_gc_files *files = hf_files_folder();
+    char parent[HF_GC_FILES_PATH_MAX];
+    char path[HF_GC_FILES_PATH_MAX];
+
+    if (target[0] != '/' || hf_mount_of_directory(target) != HF_MOUNT_PRESENT)
+        return;
+    hf_location_parent(target, parent);
+    if (hf_gc_path(path, NULL, "%s/.holdfast-volume", parent) == HF_OK)
+        (void)!files->ops->create(files, path, HF_BYTES_OF_STRING(""), &(struct hf_error){0});
 }
 
 /* Each directory with a file of the snapshot must lead to the target, because Flink deletes the snapshot and
@@ -244,9 +263,13 @@ enum hf_status hf_import_note_loans(const struct hf_import *m, const char *store
             struct hf_error why = {0};
             const enum hf_status noted =
                 hf_borrower_note_add(m->places, lender, borrower, false, &why);
+            if (noted == HF_OK)
+                mark_volume(borrower);
             if (status != HF_OK || noted == HF_OK)
                 continue;
-            if (!is_found_without_note(lender, borrower))
+            const bool is_denied =
+                hf_storage_is_denial(&why) || strstr(why.text, strerror(EROFS)) != NULL;
+            if (!is_denied || !is_found_without_note(lender, borrower))
                 status = hf_error_set(err, noted, "%s", why.text);
             else
                 hf_error_set(tolerated, noted, "%s", why.text);

@@ -178,8 +178,11 @@ static enum hf_status find_pointer(void *arg, const json_t *job, const char *che
     hf_location_parent(directory, parent);
     const enum hf_status status = hf_stored_roots_search(u->stored, parent, HF_STORED_JOB, err);
     const char *cluster = cluster_pointing_to(u, directory);
-    u->is_referenced = status == HF_OK && cluster != NULL;
-    if (u->is_referenced && m->left == 0)
+    const char *unreached = hf_stored_roots_unreached(u->stored, parent);
+    u->is_referenced = status == HF_OK && (cluster != NULL || unreached != NULL);
+    if (u->is_referenced && m->left == 0 && cluster == NULL)
+        snprintf(m->left_to, sizeof m->left_to, "not checked: %.450s", unreached);
+    else if (u->is_referenced && m->left == 0)
         snprintf(m->left_to, sizeof m->left_to, "HA files of cluster %.100s point to %.300s",
                  cluster, checkpoint);
     return status == HF_NOT_FOUND ? HF_OK : status;

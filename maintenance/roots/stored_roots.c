@@ -547,6 +547,13 @@ enum hf_status hf_stored_roots_check_borrowers(struct hf_stored_roots *stored, c
     return unreached == NULL ? HF_OK : hf_error_set(err, HF_UNAVAILABLE, "%s", unreached);
 }
 
+const char *hf_stored_roots_unreached(const struct hf_stored_roots *stored, const char *lender)
+{
+    char id[HF_DIGEST_SIZE];
+
+    return json_string_value(json_object_get(stored->unreached, hf_lender_id(lender, id)));
+}
+
 json_t *hf_stored_roots_pointers(const struct hf_stored_roots *stored)
 {
     return stored->pointed;

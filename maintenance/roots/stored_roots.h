@@ -141,6 +141,8 @@ HF_MUST_USE enum hf_status hf_stored_roots_check_borrowers(struct hf_stored_root
                                                            struct hf_error *err);
 /* {URI: cluster ID} of all directories that such HA files point to. It is borrowed. */
 json_t *hf_stored_roots_pointers(const struct hf_stored_roots *stored);
+/* Why a directory to which a note of `lender` leads was not read, or NULL. */
+const char *hf_stored_roots_unreached(const struct hf_stored_roots *stored, const char *lender);
 /* {path: cluster ID} of the checkpoints that such clusters retain. If an HA file was not read, it also has
  * the restore paths of their job graphs. It is borrowed. */
 json_t *hf_stored_roots_retained(const struct hf_stored_roots *stored);

@@ -17,7 +17,6 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <unistd.h>
 
 /* The search of one storage. Its directories are paths there, without a slash at the end. */
 struct searching {
@@ -182,7 +181,7 @@ static enum hf_status note_unfollowed(struct hf_stored_roots *stored, const stru
     struct hf_error why;
 
     hf_error_set(&why, HF_UNAVAILABLE,
-                 "%.250s (the note %.180s leads there; delete it if that job no longer exists)",
+                 "%.250s (the note %.180s leads there; delete it if that job has ended or moved)",
                  cause, note->object);
     if (HF_MUTANT(stored_trusts_unread_notes))
         return HF_OK;
@@ -621,25 +620,6 @@ static enum hf_status follow_to_daemon(struct hf_stored_roots *stored, const str
                : hf_error_set(err, HF_NO_MEMORY, "out of memory");
 }
 
-/* Flink deletes the HA directory of a cluster that ends, which can leave high-availability.storageDir empty.
- * If it is a plain directory beside the checkpoints, it is on their volume. */
-static bool is_mounted(const struct hf_root *note)
-{
-    char lender[HF_GC_FILES_PATH_MAX];
-    char parent[HF_GC_FILES_PATH_MAX];
-    struct stat st;
-
-    const enum hf_mount mount = hf_mount_of_directory(note->uri);
-    if (mount != HF_MOUNT_UNKNOWN ||
-        hf_gc_job_is_valid(HF_BYTES_OF_STRING(hf_location_name(note->uri))))
-        return mount >= HF_MOUNT_IN_USE;
-    hf_location_parent(note->uri, parent);
-    return lstat(note->uri, &st) != 0 && errno == ENOENT && access(parent, R_OK) == 0 &&
-           hf_mount_require(note->uri, &(struct hf_error){0}) == HF_OK &&
-           hf_gc_path(lender, NULL, "%s/%s", note->lender, note->job) == HF_OK &&
-           hf_stored_search_reaches(lender, note->uri);
-}
-
 static enum hf_status follow(const struct searching *from, const struct hf_root *note,
                              struct hf_error *err)
 {
@@ -655,7 +635,7 @@ static enum hf_status follow(const struct searching *from, const struct hf_root 
         hf_error_set(&why, HF_CORRUPT, "the note cannot be read");
     else if (note->uri[0] == '/' && stat(note->uri, &(struct stat){0}) != 0 && errno == EACCES)
         hf_error_set(&why, HF_FORBIDDEN, "%s: %s", note->uri, strerror(EACCES));
-    else if (note->uri[0] == '/' && !is_mounted(note))
+    else if (note->uri[0] == '/' && hf_mount_of_directory(note->uri) < HF_MOUNT_IN_USE)
         hf_error_set(&why, HF_UNAVAILABLE,
                      "%s is not mounted here. If it was deleted, create it as an empty directory",
                      note->uri);

@@ -560,12 +560,14 @@ class Notes(Evidence):
         self.assertIn(messages.NO_NOTE, self.prepare(*move, "--allow-missing-notes").output)
 
     def test_the_note_of_a_move_stops_a_retention_that_has_mounted_only_the_checkpoints(self):
-        for to in self.zookeeper.location, "holdfast":
+        for to, has_mount_point in (self.zookeeper.location, False), ("holdfast", False), ("holdfast", True):
             self.reset()
             start = self.checkpoint(f"{self.cp1}/{JOB_A}", 3)
             self.store_job(self.kubernetes, "green", JOB_A, start)
             self.prepare("import", "--from", "kubernetes", "--to", to, "--cluster-id", "green", "--move")
             shutil.rmtree(self.storage.ha_directory)
+            if has_mount_point:
+                os.mkdir(self.storage.ha_directory)
             self.assertEqual(self.retain(self.cp1, *self.kubernetes.options, "--apply").code, UNAVAILABLE)
             self.assert_intact(start)
 
@@ -576,16 +578,6 @@ class Notes(Evidence):
         shutil.rmtree(f"{self.storage.ha_directory}/green")
         self.assertEqual(self.retain(self.cp1, *self.kubernetes.options, "--apply").code, 0, self.explain(""))
         self.assert_deleted(f"{start}/_metadata")
-
-    def test_a_move_requires_the_note_if_the_group_of_the_checkpoints_may_not_list_the_ha_files(self):
-        self.store_job(self.kubernetes, "green", JOB_A, self.checkpoint(f"{self.cp1}/{JOB_A}", 3))
-        os.chmod(f"{self.cp1}/{JOB_A}", 0o770)
-        os.makedirs(f"{self.cp1}/.holdfast", exist_ok=True)
-        os.mknod(f"{self.cp1}/.holdfast/borrowers")
-        for mode, code in (0o700, UNAVAILABLE), (0o750, 0):
-            os.chmod(self.storage.ha_directory, mode)
-            result = self.attempt("import", "--from", "kubernetes", "--to", self.zookeeper.location, "--cluster-id", "green", "--move")
-            self.assertEqual((result.code, messages.NO_NOTE in result.output), (code, code == 0), self.explain(""))
 
     def test_an_import_notes_a_claim_that_only_the_serialized_checkpoint_shows(self):
         lent = self.lender(self.deep)

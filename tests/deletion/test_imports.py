@@ -142,6 +142,16 @@ class RoundTrips(ImportScenario):
             if not is_paused:
                 break
 
+    def test_undo_keeps_the_copies_of_another_import_whose_ha_files_are_not_mounted(self):
+        checkpoint, _ = self.suspended_on_kubernetes_ha()
+        run = self.undo_id(self.prepare(*self.import_(self.kubernetes, self.daemon, *self.copy_to_cp2())))
+        other = f"{self.storage.root}/ha2"
+        require(self.attempt(*self.import_(self.daemon, self.zookeeper, "--storage-dir", self.uri(other)), user="bob").code == 0, self.explain("the second import failed"))
+        shutil.rmtree(other)
+        result = self.attempt("undo", run)
+        self.assert_intact(self.in_cp2(checkpoint))
+        self.assertIn("is not mounted here", result.output)
+
     def test_move_of_a_session_in_which_a_job_has_ended(self):
         self.cancelled_job("orders", JOB_B)
         self.suspended_on_holdfast()
