@@ -187,7 +187,7 @@ void hf_import_verify_plan(struct hf_import *m);
 /* Writes the files that are missing and the listing (import_listing.h), and calls hf_import_verify_target. */
 HF_MUST_USE enum hf_status hf_import_write_files(struct hf_import *m, struct hf_error *err);
 /* Call afterwards. Leaves a note in each directory that a job references from elsewhere. Returns the
- * first failure, and still writes the other notes. Sets `tolerated` instead if a write is denied, and a cleanup with this
+ * first failure, and still writes the other notes. Sets `tolerated` instead if a cleanup with this
  * host's mounts needs no note. `store_id` identifies a target on Holdfast, or is "". */
 HF_MUST_USE enum hf_status hf_import_note_loans(const struct hf_import *m, const char *store_id,
                                                 struct hf_error *tolerated, struct hf_error *err);

@@ -79,9 +79,9 @@ static bool is_listable(const char *directory, const struct stat *lender)
             (st.st_mode & needed) == needed);
 }
 
-/* Whether a cleanup with the mounts of this host finds the target without a note. On remote storage, its
- * credentials may confine the search to the checkpoint directory. */
-static bool is_found_without_note(const char *lender, const char *target)
+/* A note may be missing if the lender has been deleted, or if its write is denied and a cleanup with the mounts
+ * of this host finds the target anyway. On remote storage, credentials may confine the search. */
+static bool is_tolerable(const struct hf_error *why, const char *lender, const char *target)
 {
     char directory[HF_GC_FILES_PATH_MAX];
     struct stat st;
@@ -90,6 +90,8 @@ static bool is_found_without_note(const char *lender, const char *target)
         return false;
     if (stat(lender, &st) != 0)
         return errno == ENOENT && hf_mount_of_directory(lender) == HF_MOUNT_IN_USE;
+    if (!hf_storage_is_denial(why) && strstr(why->text, strerror(EROFS)) == NULL)
+        return false;
     hf_text_copy(directory, sizeof directory, target);
     while (is_listable(directory, &st)) {
         if (strlen(directory) <= 1 || hf_path_is_below(lender, directory))
@@ -267,9 +269,7 @@ enum hf_status hf_import_note_loans(const struct hf_import *m, const char *store
                 mark_volume(borrower);
             if (status != HF_OK || noted == HF_OK)
                 continue;
-            const bool is_denied =
-                hf_storage_is_denial(&why) || strstr(why.text, strerror(EROFS)) != NULL;
-            if (!is_denied || !is_found_without_note(lender, borrower))
+            if (!is_tolerable(&why, lender, borrower))
                 status = hf_error_set(err, noted, "%s", why.text);
             else
                 hf_error_set(tolerated, noted, "%s", why.text);
