@@ -150,7 +150,7 @@ class RoundTrips(ImportScenario):
         shutil.rmtree(other)
         result = self.attempt("undo", run)
         self.assert_intact(self.in_cp2(checkpoint))
-        self.assertIn("is not mounted here", result.output)
+        self.assertIn(f"{other}/orders", result.output)
 
     def test_move_of_a_session_in_which_a_job_has_ended(self):
         self.cancelled_job("orders", JOB_B)
