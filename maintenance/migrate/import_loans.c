@@ -14,6 +14,7 @@
 #include "maintenance/storage/denial.h"
 #include "maintenance/storage/files_folder.h"
 #include "maintenance/storage/mounts.h"
+#include "maintenance/storage/work_dir_owner.h"
 
 #include <errno.h>
 #include <string.h>
@@ -112,7 +113,8 @@ static void mark_volume(const char *target)
     if (target[0] != '/' || hf_mount_of_directory(target) != HF_MOUNT_PRESENT)
         return;
     hf_location_parent(target, parent);
-    if (hf_gc_path(path, NULL, "%s/.holdfast-volume", parent) == HF_OK)
+    if (hf_work_dir_may_create(parent) &&
+        hf_gc_path(path, NULL, "%s/.holdfast/volume", parent) == HF_OK)
         (void)!files->ops->create(files, path, HF_BYTES_OF_STRING(""), &(struct hf_error){0});
 }
 
