@@ -102,11 +102,13 @@ def retired(world):
 def blocked_notes(world):
     """A file is in the place of the directory for the notes of an import."""
     blocker = world.dir / "checkpoints/.holdfast/borrowers"
+    notes = blocker.rename(blocker.with_name("notes-of-earlier-imports"))
     blocker.touch(exist_ok=False)
     try:
         yield
     finally:
         blocker.unlink()
+        notes.rename(blocker)
 
 
 def only(options, line, code=0):
