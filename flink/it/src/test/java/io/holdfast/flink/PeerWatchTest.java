@@ -156,16 +156,15 @@ class PeerWatchTest {
     @Test
     void the_rpc_service_of_this_flink_replies_to_the_probe_until_it_is_gone() throws Exception {
         Configuration configuration = new Configuration();
-        Probe probe;
-        try (RpcSystem system = RpcSystem.load(configuration)) {
-            RpcService service = system.remoteServiceBuilder(configuration, "127.0.0.1", "0").withBindAddress("127.0.0.1").createAndStart();
-            probe = Probe.of("pekko.tcp://flink@127.0.0.1:" + service.getPort());
-            Await.until("a reply", () -> probe.run() == Result.REPLIED);
-            /* stopService() up to Flink 1.16. */
-            String stop = Arrays.stream(RpcService.class.getMethods()).anyMatch(each -> each.getName().equals("stopService"))
-                    ? "stopService" : "closeAsync";
-            ((Future<?>) RpcService.class.getMethod(stop).invoke(service)).get();
-        }
+        /* Not closed: Netty's threads still load classes after the service has stopped, and Flink exits the JVM if that fails. */
+        RpcSystem system = RpcSystem.load(configuration);
+        RpcService service = system.remoteServiceBuilder(configuration, "127.0.0.1", "0").withBindAddress("127.0.0.1").createAndStart();
+        Probe probe = Probe.of("pekko.tcp://flink@127.0.0.1:" + service.getPort());
+        Await.until("a reply", () -> probe.run() == Result.REPLIED);
+        /* stopService() up to Flink 1.16. */
+        String stop = Arrays.stream(RpcService.class.getMethods()).anyMatch(each -> each.getName().equals("stopService"))
+                ? "stopService" : "closeAsync";
+        ((Future<?>) RpcService.class.getMethod(stop).invoke(service)).get();
         Await.until("a refusal", () -> probe.run() == Result.REFUSED);
     }
 
