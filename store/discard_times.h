@@ -1,8 +1,8 @@
 /* store/discard_times.h: the time limit of a discard.
  *
  * A JobManager can delete a checkpoint without reporting it, and another cluster with the same job ID can
- * then reuse the path. Only the modification time of `_metadata` distinguishes the two checkpoints. The
- * collector uses this limit, and the API reports it to the CLI and the plugin. */
+ * then reuse the path. If the entry has no state ID, only the modification time of `_metadata` distinguishes
+ * the two checkpoints. The collector uses this limit, and the API reports it to the CLI and the plugin. */
 #ifndef HF_STORE_DISCARD_TIMES_H
 #define HF_STORE_DISCARD_TIMES_H
 

@@ -3,6 +3,7 @@
 
 #include "base/memory.h"
 #include "base/mutant.h"
+#include "base/text.h"
 #include "store/claimed_discards.h"
 #include "store/clusters.h"
 #include "store/discard_times.h"
@@ -196,6 +197,19 @@ static bool directory_of(const struct hf_checkpoint_info *discard, struct hf_byt
     return *slash == '/' && hf_gc_job_is_valid((struct hf_bytes){slash + 1, HF_GC_JOB_SIZE});
 }
 
+static bool discard_add(struct hf_collect_task *task, const struct hf_checkpoint_info *info,
+                        uint64_t written_by_ms)
+{
+    struct hf_collect_discard discard = {.id = info->id, .written_by_ms = written_by_ms};
+    json_auto_t *properties =
+        json_loadb((const char *)info->properties.data, info->properties.size, 0, NULL);
+
+    hf_text_copy(discard.state_id, sizeof discard.state_id,
+                 hf_text_or(json_string_value(json_object_get(properties, "state_id")), ""));
+    return (properties != NULL || info->properties.size == 0) &&
+           hf_collect_task_discard(task, &discard);
+}
+
 /* Takes due discards up to the first one in another directory. A checkpoint without a
  * directory has no files. Neither has a claimed savepoint that the job left behind: it is the user's
  * again, and may have files of a retained checkpoint. A pointer of an unknown form is skipped, with
@@ -228,8 +242,7 @@ static bool discards_take(struct hf_keyspace ks, const char *prefix, uint64_t no
             break;
         if (has_files && task->root == NULL && !hf_collect_task_root(task, directory))
             return false;
-        if (!hf_collect_task_discard(task, info.id,
-                                     hf_discard_written_by(ks, &walk, &info, now_ms)))
+        if (!discard_add(task, &info, hf_discard_written_by(ks, &walk, &info, now_ms)))
             return false;
     }
     return true;

@@ -130,7 +130,7 @@ bool hf_collect_task_loan(struct hf_collect_task *task, const struct hf_loan *lo
     return true;
 }
 
-bool hf_collect_task_discard(struct hf_collect_task *task, uint64_t id, uint64_t written_by_ms)
+bool hf_collect_task_discard(struct hf_collect_task *task, const struct hf_collect_discard *discard)
 {
     struct hf_collect_discard *given = hf_grow(task->given, task->discards_given, sizeof *given);
 
@@ -141,8 +141,8 @@ bool hf_collect_task_discard(struct hf_collect_task *task, uint64_t id, uint64_t
     if (ids == NULL)
         return false;
     task->discards = ids;
-    given[task->discards_given++] = (struct hf_collect_discard){id, written_by_ms};
-    ids[task->discard_count++] = id;
+    given[task->discards_given++] = *discard;
+    ids[task->discard_count++] = discard->id;
     return true;
 }
 
@@ -272,7 +272,8 @@ static enum hf_status discards_fill(struct hf_collect_task *task, struct hf_gc_t
 
     for (size_t i = 0; status == HF_OK && i < task->discards_given; i++) {
         const struct hf_collect_discard *given = &task->given[i];
-        struct hf_gc_discard discard = {.uri = uri, .written_by_ms = given->written_by_ms};
+        struct hf_gc_discard discard = {
+            .uri = uri, .written_by_ms = given->written_by_ms, .state_id = given->state_id};
         if (!hf_gc_ids_have(task->discards, task->discard_count, given->id))
             continue; /* pinned, or held in an earlier mark */
         status = hf_gc_path(uri, &task->err, "%s/chk-%" PRIu64, task->root, given->id);

@@ -15,6 +15,7 @@
 #include "maintenance/roots/root_index.h"
 #include "maintenance/storage/confinement.h"
 #include "maintenance/sweep/review.h"
+#include "maintenance/sweep/target_roots.h"
 #include "store/borrowed_files.h"
 #include "store/directory_loans.h"
 
@@ -63,10 +64,11 @@ struct hf_collect_borrower {
     bool is_gone; /* out: its directory does not exist, so the loan can be removed */
 };
 
-/* A due discard. `written_by_ms` is as in struct hf_gc_discard. */
+/* A due discard. See struct hf_gc_discard. */
 struct hf_collect_discard {
     uint64_t id;
     uint64_t written_by_ms;
+    char state_id[HF_GC_STATE_ID_SIZE];
 };
 
 /* What a task has done, and what it has found. */
@@ -155,7 +157,8 @@ void hf_collect_task_wire(struct hf_wire *w, struct hf_collect_task *task);
 /* False: no memory, as in the next three functions. */
 bool hf_collect_task_borrower(struct hf_collect_task *task, const struct hf_borrower *borrower);
 bool hf_collect_task_loan(struct hf_collect_task *task, const struct hf_loan *loan);
-bool hf_collect_task_discard(struct hf_collect_task *task, uint64_t id, uint64_t written_by_ms);
+bool hf_collect_task_discard(struct hf_collect_task *task,
+                             const struct hf_collect_discard *discard);
 /* Sets the job's folder, in the place of the one before. */
 bool hf_collect_task_root(struct hf_collect_task *task, struct hf_bytes root);
 

@@ -98,10 +98,10 @@ static enum hf_status read_one(void *arg, const char *folder, const struct hf_gc
     struct marking *m = arg;
     const struct hf_gc_sweep *sweep = m->sweep;
     enum hf_status status = go_on(sweep, m->err);
-    bool discarded =
-        hf_gc_ids_have(sweep->discards, sweep->discard_count, one->id) &&
-        (sweep->review.is_discarded == NULL || sweep->review.is_discarded(sweep->review.arg, one));
+    bool discarded = hf_gc_ids_have(sweep->discards, sweep->discard_count, one->id);
 
+    if (status == HF_OK && discarded && sweep->review.identify != NULL)
+        status = sweep->review.identify(sweep->review.arg, folder, one, &discarded, m->err);
     if (status == HF_OK && !discarded)
         status = hf_gc_plan_written(m->plan, one);
     return status == HF_OK ? checkpoint_mark(m, folder, discarded, one) : status;

@@ -20,8 +20,10 @@ struct hf_gc_review {
     /* Finds the newest of the kept checkpoints in the job's directory, and corrects their times. */
     enum hf_status (*order)(void *arg, struct hf_gc_checkpoints *checkpoints, uint64_t *out_newest,
                             struct hf_error *err);
-    /* False: this checkpoint only has the number of a discarded one, and is kept. */
-    bool (*is_discarded)(void *arg, const struct hf_gc_checkpoint *checkpoint);
+    /* Clears *out_is_discarded if the checkpoint only has the number of a discarded one. */
+    enum hf_status (*identify)(void *arg, const char *folder,
+                               const struct hf_gc_checkpoint *checkpoint, bool *out_is_discarded,
+                               struct hf_error *err);
     /* Replaces hf_gc_metadata_read_linked for each checkpoint. `checkpoint` is NULL for one that
      * the user has named. */
     enum hf_status (*read)(void *arg, const char *folder, const struct hf_gc_checkpoint *checkpoint,

@@ -97,8 +97,10 @@ static enum hf_status take_discards(struct hf_gc_target *target, const json_t *d
 
     json_array_foreach(discards, i, entry)
     {
-        struct hf_gc_discard discard = {.uri = hf_json_text(entry, "pointer"),
-                                        .written_by_ms = written_by(entry)};
+        struct hf_gc_discard discard = {
+            .uri = hf_json_text(entry, "pointer"),
+            .written_by_ms = written_by(entry),
+            .state_id = hf_json_text(json_object_get(entry, "properties"), "state_id")};
         if (status == HF_OK)
             status = hf_gc_target_add_discard(target, &discard, err);
     }

@@ -9,6 +9,8 @@
 struct hf_gc_limit {
     uint64_t id;
     uint64_t written_by_ms;
+    char state_id[HF_GC_STATE_ID_SIZE];
+    bool has_state_id; /* the `_metadata` in place contains it */
 };
 
 struct hf_gc_needs {

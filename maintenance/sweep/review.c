@@ -8,6 +8,7 @@
 #include "maintenance/executor/original_times.h"
 #include "maintenance/roots/borrower_notes.h"
 #include "maintenance/roots/distant_loans.h"
+#include "maintenance/sweep/discard_identity.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -69,29 +70,6 @@ enum hf_status hf_gc_needs_options(const struct hf_gc_target *target,
 }
 
 /* ---------------------------------------------------------------------------- own checkpoints */
-
-/* Whether a file of chk-<id> was written after the checkpoint that is to be discarded. */
-static bool is_later(const struct hf_gc_needs *needs, uint64_t id, uint64_t modified_ms)
-{
-    bool later = false;
-
-    for (size_t i = 0; needs != NULL && i < needs->limit_count; i++) {
-        const struct hf_gc_limit *limit = &needs->limits[i];
-        if (limit->id != id)
-            continue;
-        if (limit->written_by_ms == 0 || modified_ms <= limit->written_by_ms)
-            return false;
-        later = true;
-    }
-    return later && !HF_MUTANT(gc_discard_ignores_time);
-}
-
-bool hf_gc_review_is_discarded(void *arg, const struct hf_gc_checkpoint *checkpoint)
-{
-    const struct hf_gc_target *target = arg;
-
-    return !is_later(target->needs, checkpoint->id, checkpoint->modified_ms);
-}
 
 struct unlisted {
     const struct hf_metadata_visitor *plan;
@@ -406,7 +384,7 @@ enum hf_gc_reason hf_gc_review_file(void *arg, size_t root, const struct hf_gc_e
         (hf_gc_reason_verdict(reason) == HF_GC_KEEP && reason != HF_GC_RELEASED_YOUNG))
         return reason;
     if (reason == HF_GC_DISCARDED && hf_gc_chk_parse(top, &id) &&
-        is_later(needs, id, entry->modified_ms))
+        hf_gc_discard_spares(needs, id, entry->modified_ms))
         return HF_GC_PENDING;
     if (may_be_merged_by_namesake(target, entry))
         return HF_GC_FOLDER_IN_USE;

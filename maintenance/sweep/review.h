@@ -7,7 +7,6 @@
 #include "maintenance/sweep/target_roots.h"
 
 /* The callbacks of struct hf_gc_review; `arg` is the target. */
-bool hf_gc_review_is_discarded(void *arg, const struct hf_gc_checkpoint *checkpoint);
 enum hf_status hf_gc_review_read(void *arg, const char *folder,
                                  const struct hf_gc_checkpoint *checkpoint, bool is_discarded,
                                  const struct hf_metadata_source *source,

@@ -9,6 +9,7 @@
 #include "maintenance/storage/confinement.h"
 #include "maintenance/storage/files_folder.h"
 #include "maintenance/storage/files_object.h"
+#include "maintenance/sweep/discard_identity.h"
 #include "maintenance/sweep/order.h"
 #include "maintenance/sweep/review.h"
 #include "base/memory.h"
@@ -28,7 +29,7 @@ struct hf_gc_target *hf_gc_target_new(void)
     target->sweep.files = hf_files_folder();
     target->sweep.also = (const char *const *)target->also;
     target->sweep.review = (struct hf_gc_review){.order = hf_gc_target_order,
-                                                 .is_discarded = hf_gc_review_is_discarded,
+                                                 .identify = hf_gc_discard_identify,
                                                  .read = hf_gc_review_read,
                                                  .file = hf_gc_review_file,
                                                  .arg = target};

@@ -130,7 +130,9 @@ enum hf_status hf_gc_target_add_discard(struct hf_gc_target *target, struct hf_g
     if (limits == NULL)
         return no_memory(err);
     needs->limits = limits;
-    limits[needs->limit_count++] = (struct hf_gc_limit){id, discard->written_by_ms};
+    struct hf_gc_limit *limit = &limits[needs->limit_count++];
+    *limit = (struct hf_gc_limit){.id = id, .written_by_ms = discard->written_by_ms};
+    hf_text_copy(limit->state_id, sizeof limit->state_id, hf_text_or(discard->state_id, ""));
     return ids_add(&target->discards, &target->discard_count, id, err);
 }
 

@@ -18,6 +18,8 @@ enum hf_gc_discard_result {
     HF_GC_DISCARD_ELSEWHERE,
 };
 
+enum { HF_GC_STATE_ID_SIZE = 64 };
+
 /* An order to delete one checkpoint. */
 struct hf_gc_discard {
     /* The checkpoint's directory, "…/chk-N". */
@@ -26,6 +28,8 @@ struct hf_gc_discard {
      * completion. A later _metadata is another checkpoint with the same number: the sweep keeps it
      * and every later file in that directory, so nothing is left to do for the discard. 0: any. */
     uint64_t written_by_ms;
+    /* A random name that its _metadata contains. Any other _metadata is kept too. NULL or "": none. */
+    const char *state_id;
     /* Set by hf_gc_target_fill. With HELD, `need` says why, and is valid as long as target->needs. */
     enum hf_gc_discard_result result;
     struct hf_need need;

@@ -231,7 +231,7 @@ class Session:
         """Returns the numbers of the subsumed checkpoints, or None if the checkpoint was rejected."""
         properties = {"type": "SAVEPOINT" if "/savepoint-" in pointer.uri or pointer.is_legacy else "CHECKPOINT",
                       "unclaimed": not (pointer.claimed or pointer.is_legacy), "discard_on": ["subsumed"] if pointer.claimed else [],
-                      **({"object": pointer.object} if pointer.object else {})}
+                      **({"object": pointer.object} if pointer.object else {}), **({"state_id": pointer.state_id} if pointer.state_id else {})}
         response = self.call("POST", f"/jobs/{job}/checkpoints", {
             "id": pointer.number, "pointer": pointer.uri or None, "started_ms": started_ms, "completed_ms": completed_ms, "size": 1,
             "num_retained": retained, "discarded": list(discarded), "properties": properties})

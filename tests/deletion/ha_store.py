@@ -24,6 +24,7 @@ class Pointer:
     is_restore_path: bool = False
     object: str = field(default="", compare=False)  # the URI of the plugin's checkpoint object
     is_legacy: bool = field(default=False, compare=False)  # restored in LEGACY mode, which Flink registers as a savepoint
+    state_id: str = field(default="", compare=False)  # the name of an exclusive state file, which newer plugins commit
 
 
 @dataclass

@@ -118,10 +118,10 @@ class Discards(Scenario):
             self.wait(30 * DAY)
             self.assert_intact(later)
 
-    def each_collector(self):
+    def each_collector(self, in_bucket=False):
         """Resets the scenario, and yields a function that finishes the discards: first with the daemon, then with the CLI."""
         for finish in lambda: self.run_daemon_for(2 * HOUR), lambda: self.prepare("gc", "run", "orders", JOB_A):
-            self.reset()
+            self.reset(in_bucket=in_bucket)
             yield finish
 
     def test_a_discard_allows_for_a_storage_clock_that_is_ahead(self):
@@ -144,6 +144,35 @@ class Discards(Scenario):
             os.utime(f"{later}/_metadata", (self.clock.now() - 10,) * 2)
             finish()
             self.assert_intact(later)
+
+    def complete_with_state_id(self, job):
+        """The JobManager's clock is an hour ahead, so no file is newer than the discard."""
+        first = self.checkpoint(job.directory, 1)
+        [state_id] = set(os.listdir(first)) - {"_metadata"}
+        ahead = self.clock.now_ms() + 1000 * HOUR
+        job.session.add_checkpoint(job.id, Pointer(1, self.uri(first), True, state_id=state_id), ahead, ahead)
+        job.complete(2)
+        return first
+
+    def test_a_discard_deletes_the_checkpoint_with_its_state_id(self):
+        for in_bucket in False, True:
+            for finish in self.each_collector(in_bucket):
+                first = self.complete_with_state_id(PluginJob(self, "orders", JOB_A, self.cp1))
+                files = [f"{first}/{name}" for name in os.listdir(first)]
+                finish()
+                self.assert_deleted(*files)
+
+    def test_a_discard_spares_a_checkpoint_without_its_state_id(self):
+        for in_bucket, is_pending in itertools.product((False, True), repeat=2):
+            for finish in self.each_collector(in_bucket):
+                job = PluginJob(self, "orders", JOB_A, self.cp1)
+                shutil.rmtree(self.complete_with_state_id(job))
+                later = self.checkpoint(job.directory, 1)
+                if is_pending:
+                    os.remove(f"{later}/_metadata")
+                files = [f"{later}/{name}" for name in os.listdir(later)]
+                finish()
+                self.assert_exist(*files)
 
     def test_a_checkpoint_after_a_removal_does_not_extend_the_discard(self):
         for finish in self.each_collector():

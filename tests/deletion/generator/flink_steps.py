@@ -85,6 +85,7 @@ def _register(world: World, rng: random.Random, cluster: Cluster, job: Job, poin
             name = f"checkpoint-{pointer.number}-{'0' * 12}-{cluster.starts}-{zlib.crc32(data):08x}"
             pointer.handle_file = f"{world.storage.ha_directory}/{cluster.name}/checkpoints_{job.id}/{name}"
             pointer.object = world.storage.uri(pointer.handle_file)
+            pointer.state_id = files[0].rpartition("/")[2] if files else ""
             world.storage.write(pointer.handle_file, data)
         completed_ms = world.clock.now_ms() if started else 0  # a restored snapshot has no times
         numbers = cluster.session.add_checkpoint(job.id, pointer, int(started * 1000), completed_ms, job.num_retained, job.unreported_discards)

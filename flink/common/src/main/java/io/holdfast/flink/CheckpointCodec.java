@@ -21,8 +21,9 @@ import java.util.Set;
 /** Converts between Flink's checkpoints and the entries of the daemon's checkpoint list. */
 final class CheckpointCodec {
     private static final int INLINE_MAX = 512 * 1024;
-    /** A member of the properties, which released daemons store unchanged. They reject an unknown member of the entry itself. */
+    /** Members of the properties, which released daemons store unchanged. They reject an unknown member of the entry itself. */
     private static final String OBJECT = "object";
+    static final String STATE_ID = "state_id";
 
     private static final String NOT_ADDRESSABLE = "<checkpoint-not-externally-addressable>";
 
@@ -49,7 +50,7 @@ final class CheckpointCodec {
         body.put("started_ms", checkpoint.getTimestamp());
         body.put("completed_ms", checkpoint.getCompletionTimestamp());
         body.put("size", checkpoint.getStateSize());
-        body.set("properties", properties(checkpoint).put(OBJECT, object.toString()));
+        body.set("properties", properties(checkpoint).put(OBJECT, object.toString()).put(STATE_ID, StateId.of(checkpoint)));
         return body;
     }
 

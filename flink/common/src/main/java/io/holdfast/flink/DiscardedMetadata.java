@@ -5,6 +5,8 @@ import org.apache.flink.shaded.jackson2.com.fasterxml.jackson.databind.JsonNode;
 
 import java.io.FileNotFoundException;
 import java.io.IOException;
+import java.io.InputStream;
+import java.nio.charset.StandardCharsets;
 
 /**
  * The {@code _metadata} of a discard that an earlier leader has left. That leader may have deleted the file without reporting it, and
@@ -13,10 +15,12 @@ import java.io.IOException;
 final class DiscardedMetadata {
     private final String directory;
     private final long writtenByMs;
+    private final String stateId;
 
     /** An older daemon reports no limit, so the checkpoint's own time applies. */
     DiscardedMetadata(JsonNode entry) {
         directory = entry.path("pointer").asText("");
+        stateId = entry.path("properties").path(CheckpointCodec.STATE_ID).asText("");
         long completed = entry.path("completed_ms").asLong();
         writtenByMs = entry.path("written_by_ms").asLong(completed != 0 ? completed : entry.path("started_ms").asLong());
     }
@@ -31,11 +35,25 @@ final class DiscardedMetadata {
         }
         Path file = directory.endsWith("/_metadata") ? new Path(directory) : new Path(directory, "_metadata");
         try {
-            return file.getFileSystem().getFileStatus(file).getModificationTime() > writtenByMs;
+            return file.getFileSystem().getFileStatus(file).getModificationTime() > writtenByMs || !stateId.isEmpty() && !hasStateId(file);
         } catch (FileNotFoundException e) {
             return wasRead;
         } catch (RuntimeException e) {
             throw new IOException(e); /* the unchecked failure of a storage client must not stop a recovery */
+        }
+    }
+
+    private boolean hasStateId(Path file) throws IOException {
+        try (InputStream in = file.getFileSystem().open(file)) {
+            String window = "";
+            while (!window.contains(stateId)) {
+                byte[] next = in.readNBytes(64 * 1024);
+                if (next.length == 0) {
+                    return false;
+                }
+                window = window.substring(Math.max(0, window.length() - stateId.length())) + new String(next, StandardCharsets.ISO_8859_1);
+            }
+            return true;
         }
     }
 }

@@ -294,7 +294,7 @@ public final class Recovery {
                 CompletedCheckpoint checkpoint = loaded.checkpoint;
                 DiscardedMetadata metadata = new DiscardedMetadata(entry);
                 if (metadata.mayBeReplaced(loaded.isFromMetadata)) {
-                    LOG.warn("Holdfast: {} is kept, because its _metadata may be newer than subsumed checkpoint {} of job {}",
+                    LOG.warn("Holdfast: {} is kept, because its _metadata may not be that of subsumed checkpoint {} of job {}",
                             checkpoint.getExternalPointer(), id, job.job);
                 } else {
                     leftovers.add(new OwnedCheckpoint(checkpoint, tracker, job, metadata));

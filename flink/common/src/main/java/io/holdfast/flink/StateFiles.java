@@ -33,14 +33,21 @@ final class StateFiles {
     static Set<Path> all(Collection<OperatorState> operators) throws IOException {
         Set<Path> files = new LinkedHashSet<>();
         visit(operators, OutputStream.nullOutputStream(), each -> {
-            if (each instanceof FileStateHandle) {
-                files.add(((FileStateHandle) each).getFilePath());
-            } else if (each.getClass().getName().endsWith(".SegmentFileStateHandle")) { /* the class exists since Flink 1.20 */
-                files.add(((SegmentFileStateHandle) each).getFilePath());
+            Path file = pathOf(each);
+            if (file != null) {
+                files.add(file);
             }
             return each;
         });
         return files;
+    }
+
+    /** Null unless the object is the handle of a file, or of a segment of one. */
+    static Path pathOf(Object handle) {
+        if (handle != null && handle.getClass().getName().endsWith(".SegmentFileStateHandle")) { /* the class exists since Flink 1.20 */
+            return ((SegmentFileStateHandle) handle).getFilePath();
+        }
+        return handle instanceof FileStateHandle ? ((FileStateHandle) handle).getFilePath() : null;
     }
 
     /** The files that {@code _metadata} references relative to its own directory. */

@@ -23,6 +23,9 @@ import org.apache.flink.runtime.jobgraph.JobGraph;
 import org.apache.flink.runtime.jobgraph.SavepointRestoreSettings;
 import org.apache.flink.runtime.persistence.PossibleInconsistentStateException;
 import org.apache.flink.runtime.state.CheckpointMetadataOutputStream;
+import org.apache.flink.runtime.state.KeyGroupRangeOffsets;
+import org.apache.flink.runtime.state.KeyGroupsSavepointStateHandle;
+import org.apache.flink.runtime.state.OperatorStreamStateHandle;
 import org.apache.flink.runtime.state.StreamStateHandle;
 import org.apache.flink.runtime.state.filesystem.AbstractFsCheckpointStorageAccess;
 import org.apache.flink.runtime.state.filesystem.RelativeFileStateHandle;
@@ -38,10 +41,12 @@ import java.nio.charset.StandardCharsets;
 import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.StandardCopyOption;
+import java.util.ArrayList;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
+import java.util.UUID;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
@@ -97,6 +102,38 @@ class CheckpointObjectTest extends Leading {
     /** Writes an object as a leader does that crashes before its commit. */
     private void writeWithoutCommit(long id) throws Exception {
         ((JobState) cluster.recovery.counter(JOB)).objects.write(checkpoint(id));
+    }
+
+    // ---------------------------------------------------------------- state IDs
+
+    /** Each kind of exclusive state, with new random names. */
+    private List<OperatorState> exclusiveStates() throws Exception {
+        StreamStateHandle file = States.file(folder.resolve(UUID.randomUUID().toString()));
+        StreamStateHandle inline = new ByteStreamStateHandle(folder + "/" + UUID.randomUUID(), new byte[1]);
+        List<OperatorState> operators = new ArrayList<>(List.of(keyed(1, savepointFile())));
+        for (OperatorSubtaskState.Builder each : List.of(
+                OperatorSubtaskState.builder().setManagedOperatorState(new OperatorStreamStateHandle(Map.of(), inline)),
+                OperatorSubtaskState.builder().setRawOperatorState(new OperatorStreamStateHandle(Map.of(), file)),
+                OperatorSubtaskState.builder().setManagedKeyedState(new KeyGroupsSavepointStateHandle(new KeyGroupRangeOffsets(0, 1), file)))) {
+            OperatorState operator = States.operator(1);
+            operator.setCoordinatorState(new ByteStreamStateHandle("coordinator", new byte[200_000]));
+            operator.putState(0, each.build());
+            operators.add(operator);
+        }
+        return operators;
+    }
+
+    @Test
+    void discard_recognizes_its_metadata_by_content() throws Exception {
+        List<OperatorState> own = exclusiveStates();
+        List<OperatorState> later = exclusiveStates();
+        for (int i = 0; i < own.size(); i++) {
+            CompletedCheckpoint checkpoint = snapshot("chk-1", 1, Long.MAX_VALUE, OWNED, own.get(i));
+            DiscardedMetadata metadata = new DiscardedMetadata(CheckpointCodec.entry(checkpoint, new org.apache.flink.core.fs.Path("object")));
+            assertFalse(metadata.mayBeReplaced(true));
+            snapshot("chk-1", 1, 5, OWNED, later.get(i));
+            assertTrue(metadata.mayBeReplaced(true));
+        }
     }
 
     // ---------------------------------------------------------------- objects

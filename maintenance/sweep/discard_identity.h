@@ -1,0 +1,15 @@
+/* maintenance/sweep/discard_identity.h: distinguishes a discarded checkpoint from another one at its path.
+ * See struct hf_gc_discard. */
+#ifndef HF_MAINTENANCE_SWEEP_DISCARD_IDENTITY_H
+#define HF_MAINTENANCE_SWEEP_DISCARD_IDENTITY_H
+
+#include "maintenance/sweep/target_roots.h"
+
+/* The callback `identify` of struct hf_gc_review; `arg` is the target. */
+HF_MUST_USE enum hf_status hf_gc_discard_identify(void *arg, const char *folder,
+                                                  const struct hf_gc_checkpoint *checkpoint,
+                                                  bool *out_is_discarded, struct hf_error *err);
+/* Whether a file of chk-<id> may belong to another checkpoint. Call after the checkpoints were read. */
+bool hf_gc_discard_spares(const struct hf_gc_needs *needs, uint64_t id, uint64_t modified_ms);
+
+#endif
