@@ -6,6 +6,7 @@
 #include "cli/common/output.h"
 #include "cli/common/table.h"
 #include "cli/common/yarn_check.h"
+#include "maintenance/orphans/pending_notes.h"
 
 #include <string.h>
 
@@ -100,7 +101,11 @@ static void retire(struct hf_orphans_command *c, json_t *item)
              c->orphans->evidences[index]->rows_object[0].name);
     snprintf(body, sizeof body, "{\"plan\":\"%.32s\"}", hf_cli_text(item, "plan", ""));
     const struct hf_cli_request request = {.method = "POST", .path = path, .body = body};
-    if (hf_cli_send(c->cli, &request, &done, &why) == HF_OK)
+    struct hf_gc_store store;
+    if (hf_orphans_place(&store, c->sources->state_dir, &why) == HF_OK &&
+        hf_pending_notes_settle(&store, &c->orphans->places, "holdfast",
+                                hf_cli_text(item, "cluster", ""), &why) == HF_OK &&
+        hf_cli_send(c->cli, &request, &done, &why) == HF_OK)
         item_end(item, "removed", "trash", hf_cli_text(done, "trash", ""));
     else
         item_end(item, "failed", "reason", why.text);

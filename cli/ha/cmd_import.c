@@ -16,6 +16,7 @@
 #include "cli/ha/repair_hint.h"
 #include "cli/ha/undo.h"
 #include "maintenance/migrate/job_fault.h"
+#include "maintenance/orphans/pending_notes.h"
 
 #include <string.h>
 
@@ -197,22 +198,27 @@ static bool requires_notes(const struct hf_cli *cli)
 /* Returns false if a required note is missing. */
 static bool note_loans(struct command *c, struct hf_error *why)
 {
-    struct hf_error tolerated = {0};
+    const struct hf_import_target *t = &c->target;
+    json_auto_t *pending = NULL;
     json_auto_t *daemon = NULL;
+    struct hf_error unrecorded = {0};
 
-    if (c->target.place.kind == HF_HA_HOLDFAST)
-        (void)!hf_cli_get(c->target.cli, "/v1/status", &daemon, &(struct hf_error){0});
+    if (t->place.kind == HF_HA_HOLDFAST)
+        (void)!hf_cli_get(t->cli, "/v1/status", &daemon, &(struct hf_error){0});
     const bool has_failed =
-        hf_import_note_loans(&c->target.import, hf_json_text(daemon, "store_id"), &tolerated,
-                             why) != HF_OK;
-    if (has_failed && requires_notes(c->target.cli))
+        hf_import_note_loans(&t->import, hf_json_text(daemon, "store_id"), &pending, why) != HF_OK;
+    if (has_failed && requires_notes(t->cli))
         return false;
-    if (has_failed || tolerated.status != HF_OK)
+    if (has_failed)
         hf_cli_warn(
             "no note was left in a directory that the jobs reference: %s. Name the new HA "
             "service in each cleanup there%s",
-            has_failed ? why->text : tolerated.text,
-            c->target.cli->opt.move ? "" : " before you delete the source");
+            why->text, t->cli->opt.move ? "" : " before you delete the source");
+    if (t->note[0] != '\0' &&
+        hf_pending_notes_record(notes_of(c), t->import.archive.manifest, strrchr(t->note, '/') + 1,
+                                pending, has_failed && !t->cli->opt.move ? why->text : NULL,
+                                &unrecorded) != HF_OK)
+        hf_cli_warn("the record of missing notes was not updated: %s", unrecorded.text);
     return true;
 }
 

@@ -248,6 +248,13 @@ static enum hf_status undo_all(struct undo *u, struct hf_error *err)
         return hf_error_wrap(
             err, status,
             "the imported HA metadata was deleted, but the undo is incomplete; repeat it later");
+    struct hf_error why = {0};
+    if (u->is_note && hf_import_note_has(u->path, "returned") &&
+        hf_import_note_source(m, &why) != HF_OK)
+        hf_cli_warn(
+            "name the source's HA service in each cleanup of the jobs' files, because no note "
+            "leads to it: %s",
+            why.text);
     return mark_undone(u, err);
 }
 

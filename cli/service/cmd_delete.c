@@ -13,9 +13,11 @@
 #include "cli/common/list.h"
 #include "cli/common/names.h"
 #include "cli/common/output.h"
+#include "cli/common/settings.h"
 #include "cli/common/yarn_check.h"
 #include "cli/common/table.h"
 #include "cli/service/retire.h"
+#include "maintenance/orphans/pending_notes.h"
 
 #include <string.h>
 
@@ -280,6 +282,23 @@ static void print_undo(struct hf_cli *cli, const char *id, bool has_files)
     fflush(cli->out);
 }
 
+/* The deletion has no settings for buckets, so it writes only the notes on mounted file systems. */
+static enum hf_status settle_notes(struct hf_cli *cli, struct hf_error *err)
+{
+    char state_dir[HF_GC_FILES_PATH_MAX];
+    char name[HF_CLI_CELL_SIZE];
+    struct hf_files_by_uri mounted = {0};
+    struct hf_gc_store store;
+
+    if (hf_cli_state_dir(cli, state_dir, NULL) != HF_OK ||
+        hf_orphans_place(&store, state_dir, NULL) != HF_OK)
+        return HF_OK;
+    const enum hf_status status = hf_pending_notes_settle(
+        &store, &mounted, "holdfast", hf_cli_cluster_name(cli, cli->args[0], name), err);
+    hf_files_by_uri_release(&mounted);
+    return status;
+}
+
 static int perform(struct hf_cli *cli, const char *path, json_t *plan,
                    struct hf_cli_retirement *retirement)
 {
@@ -289,7 +308,8 @@ static int perform(struct hf_cli *cli, const char *path, json_t *plan,
     char checked[HF_CLI_PATH_MAX + 128];
     struct hf_error err = {0};
 
-    if (retirement != NULL && hf_cli_retirement_begin(retirement, id, &note, &err) != HF_OK)
+    if (settle_notes(cli, &err) != HF_OK ||
+        (retirement != NULL && hf_cli_retirement_begin(retirement, id, &note, &err) != HF_OK))
         return hf_cli_fail(&err);
     json_auto_t *fields = json_pack("{s:s, s:O*}", "plan", id, "files", note);
     hf_auto_free char *body = json_dumps(fields, JSON_COMPACT);

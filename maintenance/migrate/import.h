@@ -187,10 +187,12 @@ void hf_import_verify_plan(struct hf_import *m);
 /* Writes the files that are missing and the listing (import_listing.h), and calls hf_import_verify_target. */
 HF_MUST_USE enum hf_status hf_import_write_files(struct hf_import *m, struct hf_error *err);
 /* Call afterwards. Leaves a note in each directory that a job references from elsewhere. Returns the
- * first failure, and still writes the other notes. Sets `tolerated` instead if a cleanup with this
- * host's mounts needs no note. `store_id` identifies a target on Holdfast, or is "". */
+ * first failure, and still writes the other notes. Sets *out_pending to the loans if a later write can correct
+ * the failure. `store_id` identifies a target on Holdfast, or is "". */
 HF_MUST_USE enum hf_status hf_import_note_loans(const struct hf_import *m, const char *store_id,
-                                                struct hf_error *tolerated, struct hf_error *err);
+                                                json_t **out_pending, struct hf_error *err);
+/* The same for the source that the undo of a move has restored. */
+HF_MUST_USE enum hf_status hf_import_note_source(const struct hf_import *m, struct hf_error *err);
 /* Predicts such a failure as far as reading can. Changes nothing. HF_CONFLICT: the failure is certain. */
 HF_MUST_USE enum hf_status hf_import_check_lenders(const struct hf_import *m, struct hf_error *err);
 /* With is_return: creates the checkpoint objects that have been deleted since the export. */

@@ -6,29 +6,13 @@
 #include "backends/registry.h"
 #include "base/mutant.h"
 #include "base/text.h"
-#include "base/uri.h"
 #include "maintenance/migrate/archived_checkpoint.h"
+#include "maintenance/orphans/pending_notes.h"
 #include "maintenance/roots/borrower_notes.h"
 #include "maintenance/roots/locations.h"
-#include "maintenance/roots/stored_roots.h"
-#include "maintenance/storage/denial.h"
-#include "maintenance/storage/files_folder.h"
-#include "maintenance/storage/mounts.h"
-#include "maintenance/storage/work_dir_owner.h"
+#include "maintenance/roots/references.h"
 
-#include <errno.h>
 #include <string.h>
-#include <sys/stat.h>
-#include <sys/xattr.h>
-
-/* The URI of the HA file at the target that points to the checkpoint, which may be NULL. Without a
- * serialized checkpoint, the job graph has a restore path. "": only the daemon has the pointer. */
-static const char *ha_file_of(const struct hf_import *m, const json_t *job,
-                              const json_t *checkpoint)
-{
-    return hf_text_or(hf_json_text(hf_import_planned(m, checkpoint, "entry"), "uri"),
-                      hf_json_text(hf_import_planned(m, job, "plan"), "uri"));
-}
 
 static const char *restore_path_of(const struct hf_import *m, const json_t *job)
 {
@@ -44,11 +28,12 @@ struct borrowing {
     bool has_failed;
 };
 
-static bool name_target(const struct hf_import *m, const char *ha_file, const char *store_id,
-                        const char *snapshot, char out[HF_GC_FILES_PATH_MAX])
+/* `store_id` NULL: the HA service is not Holdfast. */
+static bool name_target(const char *ha_file, const char *store_id, const char *snapshot,
+                        char out[HF_GC_FILES_PATH_MAX])
 {
     if (ha_file[0] == '\0')
-        return m->target == HF_HA_HOLDFAST && hf_borrower_of_daemon(store_id, snapshot, out);
+        return store_id != NULL && hf_borrower_of_daemon(store_id, snapshot, out);
     if (!hf_location_spell(HF_BYTES_OF_STRING(ha_file), out))
         return false;
     hf_location_parent(out, out);
@@ -66,66 +51,12 @@ static void add_file(void *arg, const char *uri)
     b->has_failed |= !hf_loan_set_add_snapshot(b->loans, b->target, directory);
 }
 
-/* Whether the users who may delete in `lender` can list `directory`. With an ACL, the mode does not show that. */
-static bool is_listable(const char *directory, const struct stat *lender)
-{
-    struct stat st;
-
-    if (stat(directory, &st) != 0 || getxattr(directory, "system.posix_acl_access", NULL, 0) > 0)
-        return false;
-    const mode_t writers = lender->st_mode & 0222;
-    const mode_t needed = writers << 1 | writers >> 1;
-    return (st.st_mode & 0555) == 0555 ||
-           (st.st_uid == lender->st_uid && st.st_gid == lender->st_gid &&
-            (st.st_mode & needed) == needed);
-}
-
-/* A note may be missing if the lender has been deleted, or if its write is denied and a cleanup with the mounts
- * of this host finds the target anyway. On remote storage, credentials may confine the search. */
-static bool is_tolerable(const struct hf_error *why, const char *lender, const char *target)
-{
-    char directory[HF_GC_FILES_PATH_MAX];
-    struct stat st;
-
-    if (hf_uri_is_remote(lender) || !hf_stored_search_reaches(lender, target))
-        return false;
-    if (stat(lender, &st) != 0)
-        return errno == ENOENT && hf_mount_of_directory(lender) == HF_MOUNT_IN_USE;
-    if (!hf_storage_is_denial(why) && strstr(why->text, strerror(EROFS)) == NULL)
-        return false;
-    hf_text_copy(directory, sizeof directory, target);
-    while (is_listable(directory, &st)) {
-        if (strlen(directory) <= 1 || hf_path_is_below(lender, directory))
-            return true;
-        hf_location_parent(directory, directory);
-    }
-    return false;
-}
-
-/* Flink deletes the HA directory of a cluster that ends. If that left high-availability.storageDir empty, it
- * would look like a missing mount, and the note would keep the checkpoints. */
-static void mark_volume(const char *target)
-{
-    struct hf_gc_files *files = hf_files_folder();
-    char parent[HF_GC_FILES_PATH_MAX];
-    char path[HF_GC_FILES_PATH_MAX];
-
-    if (target[0] != '/' || hf_mount_of_directory(target) != HF_MOUNT_PRESENT)
-        return;
-    hf_location_parent(target, parent);
-    if (hf_work_dir_may_create(parent) &&
-        hf_gc_path(path, NULL, "%s/.holdfast/volume", parent) == HF_OK)
-        (void)!files->ops->create(files, path, HF_BYTES_OF_STRING(""), &(struct hf_error){0});
-}
-
 /* Each directory with a file of the snapshot must lead to the target, because Flink deletes the snapshot and
- * reuses its files. `checkpoint` is NULL for the job's restore path. */
-static enum hf_status add_snapshot(const struct hf_import *m, const json_t *job,
-                                   const json_t *checkpoint, const char *store_id, json_t *loans,
-                                   struct hf_error *err)
+ * reuses its files. `object` and `graph` are the URIs of the serialized checkpoint and the job graph, or "". */
+static enum hf_status add_snapshot(const struct hf_import *m, const char *directory,
+                                   const char *object, const char *graph, const char *store_id,
+                                   json_t *loans, struct hf_error *err)
 {
-    const char *directory =
-        checkpoint != NULL ? hf_archived_directory(checkpoint) : restore_path_of(m, job);
     struct borrowing b = {.loans = loans};
     const struct hf_references_options options = {
         .storages = m->places, .loans = loans, .on_borrowed = add_file, .on_borrowed_arg = &b};
@@ -137,13 +68,11 @@ static enum hf_status add_snapshot(const struct hf_import *m, const json_t *job,
         return HF_OK;
     if (strcmp(hf_location_name(snapshot), "_metadata") == 0)
         hf_location_parent(snapshot, snapshot);
-    if (!name_target(m, ha_file_of(m, job, checkpoint), store_id, snapshot, b.target))
+    if (!name_target(hf_text_or(object, graph), store_id, snapshot, b.target))
         b.target[0] = '\0';
     b.has_failed |= !hf_loan_set_add_snapshot(loans, b.target, snapshot);
-    hf_roots_add(&roots, &(struct hf_root){.state = HF_ROOT_DECLARED,
-                                           .uri = directory,
-                                           .object = hf_json_text(
-                                               hf_import_planned(m, checkpoint, "entry"), "uri")});
+    hf_roots_add(&roots,
+                 &(struct hf_root){.state = HF_ROOT_DECLARED, .uri = directory, .object = object});
     const enum hf_status status = hf_references_read(&roots, &options, &references, err);
     hf_references_free(references);
     hf_roots_release(&roots);
@@ -164,8 +93,14 @@ static enum hf_status find_loans(const struct hf_import *m, const char *store_id
         const json_t *checkpoints = json_object_get(job, "checkpoints");
         if (hf_export_has_ended(m->plan, job, false))
             continue;
-        for (size_t k = 0; status == HF_OK && (k == 0 || k < json_array_size(checkpoints)); k++)
-            status = add_snapshot(m, job, json_array_get(checkpoints, k), store_id, loans, err);
+        for (size_t k = 0; status == HF_OK && (k == 0 || k < json_array_size(checkpoints)); k++) {
+            const json_t *checkpoint = json_array_get(checkpoints, k);
+            status = add_snapshot(
+                m, checkpoint != NULL ? hf_archived_directory(checkpoint) : restore_path_of(m, job),
+                hf_json_text(hf_import_planned(m, checkpoint, "entry"), "uri"),
+                hf_json_text(hf_import_planned(m, job, "plan"), "uri"),
+                m->target == HF_HA_HOLDFAST ? store_id : NULL, loans, err);
+        }
     }
     return status;
 }
@@ -250,33 +185,55 @@ enum hf_status hf_import_check_lenders(const struct hf_import *m, struct hf_erro
 }
 
 enum hf_status hf_import_note_loans(const struct hf_import *m, const char *store_id,
-                                    struct hf_error *tolerated, struct hf_error *err)
+                                    json_t **out_pending, struct hf_error *err)
 {
     json_auto_t *loans = json_object();
-    const char *lender;
-    const char *borrower;
-    json_t *borrowers;
-    json_t *unused;
+    struct hf_error why = {0};
 
     enum hf_status status =
         HF_MUTANT(import_leaves_no_note) ? HF_OK : find_loans(m, store_id, loans, err);
-    json_object_foreach(loans, lender, borrowers)
+    const enum hf_status noted = hf_pending_notes_write(m->places, loans, &why);
+    if (status == HF_OK)
+        status = hf_import_each_pointer(m->plan, refuse_restore_point, m->plan, err);
+    if (status != HF_OK || noted == HF_OK)
+        return status;
+    *out_pending = json_incref(loans);
+    return hf_error_set(err, noted, "%s", why.text);
+}
+
+static const char *exported_uri(const json_t *export, const json_t *item, const char *key)
+{
+    const json_t *index = json_object_get(item, key);
+
+    return json_is_integer(index) ? hf_json_text(json_array_get(json_object_get(export, "files"),
+                                                                (size_t)json_integer_value(index)),
+                                                 "uri")
+                                  : "";
+}
+
+enum hf_status hf_import_note_source(const struct hf_import *m, struct hf_error *err)
+{
+    const json_t *source = json_object_get(m->archive.manifest, "source");
+    const bool is_daemon = strcmp(hf_json_text(source, "backend"), "holdfast") == 0;
+    json_auto_t *export = hf_archive_manifest(hf_json_text(m->archive.manifest, "archive"));
+    json_auto_t *loans = json_object();
+    const json_t *start;
+    size_t i;
+
+    if (export == NULL || loans == NULL)
+        return hf_error_set(err, HF_UNAVAILABLE, "the import's export cannot be read");
+    json_array_foreach(json_object_get(source, "checkpoints"), i, start)
     {
-        json_object_foreach(borrowers, borrower, unused)
-        {
-            struct hf_error why = {0};
-            const enum hf_status noted =
-                hf_borrower_note_add(m->places, lender, borrower, false, &why);
-            if (noted == HF_OK)
-                mark_volume(borrower);
-            if (status != HF_OK || noted == HF_OK)
-                continue;
-            if (!is_tolerable(&why, lender, borrower))
-                status = hf_error_set(err, noted, "%s", why.text);
-            else
-                hf_error_set(tolerated, noted, "%s", why.text);
-        }
+        json_auto_t *key = json_pack("{s:s}", "id", hf_json_text(start, "job"));
+        const json_t *job = hf_json_find_id(json_object_get(export, "jobs"), key);
+        const json_t *checkpoints = json_object_get(job, "checkpoints");
+        const json_t *newest = json_array_get(checkpoints, json_array_size(checkpoints) - 1);
+        if (add_snapshot(
+                m, hf_json_text(start, "directory"),
+                is_daemon ? hf_json_text(newest, "object") : exported_uri(export, newest, "copy"),
+                is_daemon ? "" : exported_uri(export, job, "plan"), is_daemon ? "" : NULL, loans,
+                err) != HF_OK)
+            return err->status;
     }
-    return status == HF_OK ? hf_import_each_pointer(m->plan, refuse_restore_point, m->plan, err)
-                           : status;
+    return hf_pending_notes_write(m->places, loans, err);
 }

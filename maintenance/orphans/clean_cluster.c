@@ -3,6 +3,7 @@
 #include "maintenance/orphans/orphans_parts.h"
 
 #include "backends/common/json_buf.h"
+#include "maintenance/orphans/pending_notes.h"
 #include "maintenance/orphans/recovery.h"
 #include "maintenance/sources/ha_roots.h"
 #include "maintenance/storage/files_folder.h"
@@ -144,8 +145,14 @@ json_t *hf_orphans_manifest_head(struct hf_orphans *o, size_t index)
 enum hf_status hf_orphans_write_archive(const struct hf_evidence *evidence, const char *id,
                                         json_t *head, struct hf_cleanup *c, struct hf_error *err)
 {
+    /* A move has checked the notes itself. */
+    if (strcmp(hf_json_text(head, "verdict"), "moved") != 0 &&
+        hf_pending_notes_settle(c->store, c->places, hf_json_text(head, "backend"),
+                                hf_json_text(head, "cluster"), err) != HF_OK) {
+        json_decref(head);
+        return err->status;
+    }
     enum hf_status status = hf_archive_begin_as(&c->archive, c->store, id, err);
-
     if (status == HF_OK)
         status = c->zookeeper != NULL ? keep_znodes(c, evidence, err) : keep_maps(c, evidence, err);
     if (status == HF_OK)

@@ -4,7 +4,6 @@
 #include "base/uri.h"
 #include "maintenance/roots/borrower_notes.h"
 #include "maintenance/roots/locations.h"
-#include "maintenance/roots/stored_roots.h"
 
 #include <string.h>
 
@@ -14,16 +13,14 @@ static bool is_in(const char *spelled, const char *directory)
 }
 
 /* The path comes from a user's `_metadata`, so a symbolic link must lead to a job's directory too. */
-static bool needs_note(const char *lender, const char *borrower)
+static bool is_job_directory(const char *lender)
 {
     struct hf_location location;
 
     if (!hf_location_init(&location, lender))
         return false;
-    const bool result =
-        location.is_visible &&
-        hf_gc_job_is_valid(HF_BYTES_OF_STRING(hf_location_name(location.resolved))) &&
-        !hf_stored_search_reaches(lender, borrower);
+    const bool result = location.is_visible &&
+                        hf_gc_job_is_valid(HF_BYTES_OF_STRING(hf_location_name(location.resolved)));
     hf_location_release(&location);
     return result;
 }
@@ -45,7 +42,7 @@ void hf_distant_loans_note(json_t *loans, struct hf_files_by_uri *storages, cons
         {
             struct hf_error ignored;
             if ((is_in(borrower, here.spelled) || is_in(borrower, here.resolved)) &&
-                needs_note(lender, borrower))
+                is_job_directory(lender))
                 (void)!hf_borrower_note_add(storages, lender, borrower, false, &ignored);
         }
     }

@@ -1,5 +1,5 @@
-/* maintenance/roots/distant_loans.h: the claims that a search from the lender's directory would miss. On a
- * file system that search is narrow, so a run in the borrower's directory leaves a note (borrower_notes.h)
+/* maintenance/roots/distant_loans.h: the claims that a search from the lender's directory can miss. That
+ * search depends on its host's mounts, so a run in the borrower's directory leaves a note (borrower_notes.h)
  * with the lender. */
 #ifndef HF_MAINTENANCE_ROOTS_DISTANT_LOANS_H
 #define HF_MAINTENANCE_ROOTS_DISTANT_LOANS_H

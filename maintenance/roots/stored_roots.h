@@ -76,9 +76,6 @@ void hf_stored_roots_take_notes(struct hf_stored_roots *stored, const char *dire
 HF_MUST_USE enum hf_status hf_stored_roots_check_daemons(struct hf_stored_roots *stored,
                                                          const char *checkpoint,
                                                          struct hf_error *err);
-/* Whether each search for this job or savepoint covers `uri`, if it may be read. Both are results
- * of hf_location_spell. */
-bool hf_stored_search_reaches(const char *lender, const char *uri);
 /* The next search lists everything again, and reads what is new. */
 void hf_stored_roots_repeat(struct hf_stored_roots *stored);
 

@@ -369,19 +369,6 @@ static size_t default_root_size(const char *near)
                : strlen(near);
 }
 
-bool hf_stored_search_reaches(const char *lender, const char *uri)
-{
-    char near[HF_GC_FILES_PATH_MAX];
-
-    if (hf_uri_is_remote(lender))
-        return hf_stored_uri(lender, "", near) && hf_path_is_below(uri, near);
-    snprintf(near, sizeof near, "%s", lender);
-    go_up(near);
-    if (strncmp(hf_location_name(lender), "savepoint-", 10) != 0)
-        near[default_root_size(near)] = '\0';
-    return is_within(uri, near);
-}
-
 /* Searches a directory, and then those above it up to the root of the storage. */
 static enum hf_status climb(struct searching *s, const char *from, bool has_jobs,
                             struct hf_error *err)

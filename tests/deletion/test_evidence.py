@@ -571,6 +571,58 @@ class Notes(Evidence):
             self.assertEqual(self.retain(self.cp1, *self.kubernetes.options, "--apply").code, UNAVAILABLE)
             self.assert_intact(start)
 
+    def each_import_without_a_note(self):
+        """Yields the checkpoint, the import's result, and a command that deletes the source. A file blocks the notes."""
+        for deletion in ("orphans", "clean", "green", "--no-rest"), ("orphans", "clean", "--all", "--no-rest"), ("clusters", "delete", "green"), ("jobs", "delete", "green", JOB_A):
+            self.reset()
+            if deletion[0] == "orphans":
+                source, start = "kubernetes", self.checkpoint(f"{self.cp1}/{JOB_A}", 3)
+                self.store_job(self.kubernetes, "green", JOB_A, start)
+                self.prepare("orphans", "list", "--no-rest")
+                self.clock.advance(wall=HOUR)
+            else:
+                job = PluginJob(self, "green", JOB_A, self.cp1)
+                source, start = "holdfast", job.complete(3)
+                job.suspend()
+            self.storage.write(f"{self.cp1}/.holdfast/borrowers", b"")
+            yield start, self.prepare("import", "--from", source, "--to", self.zookeeper.location, "--cluster-id", "green"), deletion
+
+    def test_the_deletion_of_an_imports_source_writes_the_missing_note_first(self):
+        for start, _, deletion in self.each_import_without_a_note():
+            self.check(self.attempt(*deletion).code != 0, "the source was deleted without a note")
+            os.remove(f"{self.cp1}/.holdfast/borrowers")
+            self.prepare(*deletion)
+            shutil.rmtree(self.storage.ha_directory)
+            self.assertEqual(self.retain(self.cp1, *self.kubernetes.options, "--apply").code, UNAVAILABLE)
+            self.assert_intact(start)
+
+    def test_a_missing_note_is_waived_by_deleting_its_record_or_by_an_undo(self):
+        for is_undone in False, True:
+            for _, imported, deletion in self.each_import_without_a_note():
+                [record] = set(re.findall(r"/\S+/pending-notes/[\w/-]+", self.attempt(*deletion).output))
+                if is_undone:
+                    self.prepare("undo", self.undo_id(imported))
+                else:
+                    os.remove(record)
+                self.assertEqual(self.attempt(*deletion).code, 0, self.explain(""))
+
+    def test_the_undo_of_a_move_leaves_a_note_for_the_source(self):
+        start = self.checkpoint(f"{self.cp1}/{JOB_A}", 3)
+        self.store_job(self.zookeeper, "green", JOB_A, start)
+        moved = self.prepare("import", "--from", self.zookeeper.location, "--to", "kubernetes", "--cluster-id", "green", "--move", "--storage-dir", self.uri(self.cp2))
+        self.prepare("undo", self.undo_id(moved))
+        shutil.rmtree(self.storage.ha_directory)
+        self.assertEqual(self.retain(self.cp1, *self.kubernetes.options, "--apply").code, UNAVAILABLE)
+        self.assert_intact(start)
+
+    def test_a_sweep_notes_a_claim_for_a_host_that_mounts_only_the_lender(self):
+        lent = self.lender(self.cp1)
+        self.checkpoint(f"{self.cp2}/{JOB_B}", 3, [lent])
+        self.prepare("gc", "run", "--job-folder", self.uri(f"{self.cp2}/{JOB_B}"), "--ended")
+        shutil.rmtree(self.cp2)
+        self.sweep(self.cp1, "--unclaimed")
+        self.assert_exist(lent)
+
     def test_the_note_of_a_move_releases_the_checkpoints_when_the_only_cluster_has_ended(self):
         start = self.checkpoint(f"{self.cp1}/{JOB_A}", 3)
         self.store_job(self.kubernetes, "green", JOB_A, start)

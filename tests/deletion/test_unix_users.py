@@ -422,16 +422,12 @@ class Users(Tree):
             result = self.run_as(user, "import", "--from", "kubernetes", "--kubeconfig", self.sandbox.kubeconfig, "--to", "holdfast", "--cluster-id", "orders", "--yes")
             self.assertEqual((bool(glob.glob(f"{far}/.holdfast/borrowers/*")), messages.NO_NOTE in result.output), (has_note, not has_note))
 
-    def test_a_move_requires_the_note_if_the_owner_of_the_checkpoints_cannot_find_the_ha_files(self):
-        for private, code in (self.storage.ha_directory, 8), (self.storage.root, 8), (None, 0):
-            self.reset()
-            self.store_job(self.kubernetes, "orders", JOB_A, self.checkpoint(f"{self.cp1}/{JOB_A}", 1))
-            give(self.storage.root, group=SHARED, directories=0o775)
-            if private:
-                os.chown(private, OPERATOR, OPERATOR)
-                os.chmod(private, 0o711)
-            result = self.run_as(OPERATOR, "import", "--from", "kubernetes", "--kubeconfig", self.sandbox.kubeconfig, "--to", "holdfast", "--cluster-id", "orders", "--move", "--yes", code=code)
-            self.assertIn("add --allow-missing-notes" if private else messages.NO_NOTE, result.output)
+    def test_a_move_requires_the_note_that_the_user_may_not_write(self):
+        self.store_job(self.kubernetes, "orders", JOB_A, self.checkpoint(f"{self.cp1}/{JOB_A}", 1))
+        give(self.storage.root, group=SHARED, directories=0o775)
+        move = "import", "--from", "kubernetes", "--kubeconfig", self.sandbox.kubeconfig, "--to", "holdfast", "--cluster-id", "orders", "--move", "--yes"
+        self.run_as(OPERATOR, *move, code=8)
+        self.assertIn(messages.NO_NOTE, self.run_as(OPERATOR, *move, "--allow-missing-notes").output)
 
     def test_a_denial_does_not_hide_the_restore_path_of_another_job(self):
         for is_graph_denied in False, True:
