@@ -288,12 +288,23 @@ class Run:
             raise Problem(kind, f"{len(missing)} of {len(needed)} needed files are missing, such as {missing[0]}")
         self.counts["files checked"] += len(needed)
 
+    def _check_state_ids(self, job: Job) -> None:
+        """A delayed discard must be able to recognize the `_metadata` of each backend."""
+        for entry in self.service.entries(job.id) if isinstance(self.service, Plugin) else ():
+            metadata = Path((entry["pointer"] or "").removeprefix("file:")) / "_metadata"
+            state_id = entry["properties"].get("state_id")
+            if state_id is not None and metadata.exists():
+                if state_id.encode() not in metadata.read_bytes() or (job.state and not state_id):
+                    raise Problem("state ID", f"{metadata} does not contain the state ID '{state_id}'")
+                self.counts["state IDs checked"] += 1
+
     def _checkpoint(self, job: Job) -> str:
         before = job.retained[-1]["files"] if job.retained else []
         self._write(job)
         pointer = self._call("checkpoint", job)
         job.durable, job.is_from_metadata = copy.deepcopy(job.state), False
         job.retained = json.loads(self._call("retained", job))
+        self._check_state_ids(job)
         if job is self.job:
             newest = job.retained[-1]
             if self._next_id not in (None, newest["id"]):

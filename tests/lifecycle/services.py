@@ -60,6 +60,7 @@ class Plugin(Service):
         self.cluster_source = ["--endpoint", self._daemon.url]
         self.source = ["--holdfast", *self.cluster_source]
         self.apply = []
+        self._is_down = False
 
     def delete_cluster(self) -> None:
         done = self.cli("clusters", "delete", CLUSTER, "--yes", *self.cluster_source)
@@ -70,13 +71,19 @@ class Plugin(Service):
         def has_records() -> bool:
             return any((storage / "holdfast-failsafe").rglob("record-*"))
         self._daemon.kill()
+        self._is_down = True
         try:
             yield
             require(has_records(), "the outage has left no record")
         finally:
             self._daemon.restart()
             self._daemon.wait_ready()
+            self._is_down = False
         wait_until(lambda: not has_records(), 120, "the report of failsafe mode")
+
+    def entries(self, job: str) -> list[Any]:
+        """The job's checkpoint list. Empty during an outage."""
+        return [] if self._is_down else list(self._daemon.listed(CLUSTER, job))
 
     def newest_run(self, job: str) -> Any:
         return self._daemon.call("GET", f"/v1/runs?job={job}")[1]["runs"][0]
