@@ -219,7 +219,11 @@ static bool note_loans(struct command *c, struct hf_error *why)
                                 pending, has_failed && !t->cli->opt.move ? why->text : NULL,
                                 &unrecorded) != HF_OK)
         hf_cli_warn("the record of missing notes was not updated: %s", unrecorded.text);
-    return true;
+    /* The source may have been copied to another target too. */
+    return !t->cli->opt.move ||
+           hf_pending_notes_settle(notes_of(c), t->import.places, c->source.home.backend,
+                                   c->source.home.cluster, why) == HF_OK ||
+           !requires_notes(t->cli);
 }
 
 static void print_unfinished_move(const struct command *c)

@@ -393,7 +393,10 @@ const struct hf_cli_command hf_command_orphans_clean = {
                  {"orphans clean --all --holdfast",
                   "Retire all ended YARN applications on the plugin"}},
     .exits = {{4, "a cluster has no HA metadata"},
-              {5, "a cluster is not orphaned, or has changed since the scan"},
+              {5,
+               "a cluster is not orphaned, or has changed since the scan; with --holdfast, any "
+               "cluster was kept"},
               {8,
-               "YARN's ResourceManager, or with --all a service of the context, was not checked"}},
+               "YARN's ResourceManager, or with --all a service of the context, was not checked, "
+               "or the note of an import cannot be written"}},
 };

@@ -224,6 +224,23 @@ static enum hf_status mark_undone(struct undo *u, struct hf_error *err)
     return status == HF_OK ? hf_import_step_add(m, HF_IMPORT_UNDONE, err) : status;
 }
 
+static void note_source(struct undo *u)
+{
+    const struct hf_import *m = &u->target.import;
+    struct hf_error why = {0};
+    json_auto_t *daemon = NULL;
+
+    if (!u->is_note || !hf_import_note_has(u->path, "returned") || u->target.cli->opt.dry_run)
+        return;
+    if (u->source.place.sources != NULL && u->source.place.kind == HF_HA_HOLDFAST)
+        (void)!hf_cli_get(u->target.cli, "/v1/status", &daemon, &why);
+    if (hf_import_note_source(m, hf_json_text(daemon, "store_id"), &why) != HF_OK)
+        hf_cli_warn(
+            "no note leads from the checkpoints to the restored source: %s. Correct the cause and "
+            "repeat the undo, or name the source's HA service in each cleanup",
+            why.text);
+}
+
 static enum hf_status undo_all(struct undo *u, struct hf_error *err)
 {
     struct hf_import *m = &u->target.import;
@@ -248,13 +265,7 @@ static enum hf_status undo_all(struct undo *u, struct hf_error *err)
         return hf_error_wrap(
             err, status,
             "the imported HA metadata was deleted, but the undo is incomplete; repeat it later");
-    struct hf_error why = {0};
-    if (u->is_note && hf_import_note_has(u->path, "returned") &&
-        hf_import_note_source(m, &why) != HF_OK)
-        hf_cli_warn(
-            "name the source's HA service in each cleanup of the jobs' files, because no note "
-            "leads to it: %s",
-            why.text);
+    note_source(u);
     return mark_undone(u, err);
 }
 
@@ -301,6 +312,7 @@ static int undo_run(struct undo *u)
     if (status == HF_OK && !HF_MUTANT(migrate_undo_twice) &&
         (u->is_note ? hf_import_note_has(u->path, "undone") : u->step == HF_IMPORT_UNDONE)) {
         hf_import_warn(m, "the import has already been undone");
+        note_source(u);
         return hf_import_target_report(t, result);
     }
     if (status == HF_OK)

@@ -20,6 +20,7 @@
 #include "maintenance/orphans/pending_notes.h"
 
 #include <string.h>
+#include <unistd.h>
 
 static bool has_unread_records(const json_t *job)
 {
@@ -291,7 +292,8 @@ static enum hf_status settle_notes(struct hf_cli *cli, struct hf_error *err)
     struct hf_gc_store store;
 
     if (hf_cli_state_dir(cli, state_dir, NULL) != HF_OK ||
-        hf_orphans_place(&store, state_dir, NULL) != HF_OK)
+        hf_orphans_place(&store, state_dir, NULL) != HF_OK ||
+        (cli->opt.state_dir == NULL && access(store.folder, X_OK) != 0))
         return HF_OK;
     const enum hf_status status = hf_pending_notes_settle(
         &store, &mounted, "holdfast", hf_cli_cluster_name(cli, cli->args[0], name), err);
@@ -396,7 +398,6 @@ const struct hf_cli_command hf_command_clusters_delete = {
               "confirm that no job uses the files of a checkpoint or restore point that is gone"},
          WITH_FILES("mirror"),
          WITH_FILES("flink-conf"),
-         WITH_FILES("state-dir"),
          WITH_FILES("storage"),
          {"unrelated", .help = "confirm that this YARN application uses neither the cluster ID nor "
                                "its files, or that the unreadable checkpoints of this "
@@ -419,7 +420,7 @@ const struct hf_cli_command hf_command_clusters_delete = {
                "files have changed since the plan, or a recorded HA service is not named"},
               {8,
                "the end of the YARN application or of a leader in failsafe mode was not checked, a "
-               "source cannot be read, or files "
+               "source cannot be read, the note of an import cannot be written, or files "
                "were kept because a directory or checkpoint cannot be read"}},
 };
 
@@ -433,12 +434,18 @@ const struct hf_cli_command hf_command_jobs_delete = {
         "trash.keep has passed. Without arguments, `holdfast jobs delete` lists the jobs of a "
         "cluster named delete.",
     .run = delete_run,
-    .options = HF_CLI_DAEMON "namespace standalone ended unrelated",
+    .options = HF_CLI_DAEMON "namespace standalone ended unrelated state-dir",
     .outputs = "wide json",
     .changes = true,
     .confirms = true,
     .word_may_be_cluster = true,
-    .rules = {HF_CLI_YARN_RULE, ENDED_RULE, HF_CLI_UNRELATED_APPLICATION_RULE},
+    .rules =
+        {HF_CLI_YARN_RULE,
+         ENDED_RULE,
+         HF_CLI_UNRELATED_APPLICATION_RULE,
+         {"state-dir",
+          .help =
+              "state directory of an import from this cluster (default: ~/.local/state/holdfast)"}},
     .examples = {{"jobs delete orders a28309f6", "Delete the job whose ID begins with a28309f6"}},
     .exits = {{4, "the cluster or the job does not exist"},
               {5,
@@ -446,5 +453,6 @@ const struct hf_cli_command hf_command_jobs_delete = {
                "result, or it has changed since the "
                "plan"},
               {8,
-               "the end of the YARN application or of a leader in failsafe mode was not checked"}},
+               "the end of the YARN application or of a leader in failsafe mode was not checked, "
+               "or the note of an import cannot be written"}},
 };

@@ -192,7 +192,8 @@ HF_MUST_USE enum hf_status hf_import_write_files(struct hf_import *m, struct hf_
 HF_MUST_USE enum hf_status hf_import_note_loans(const struct hf_import *m, const char *store_id,
                                                 json_t **out_pending, struct hf_error *err);
 /* The same for the source that the undo of a move has restored. */
-HF_MUST_USE enum hf_status hf_import_note_source(const struct hf_import *m, struct hf_error *err);
+HF_MUST_USE enum hf_status hf_import_note_source(const struct hf_import *m, const char *store_id,
+                                                 struct hf_error *err);
 /* Predicts such a failure as far as reading can. Changes nothing. HF_CONFLICT: the failure is certain. */
 HF_MUST_USE enum hf_status hf_import_check_lenders(const struct hf_import *m, struct hf_error *err);
 /* With is_return: creates the checkpoint objects that have been deleted since the export. */

@@ -211,7 +211,8 @@ static const char *exported_uri(const json_t *export, const json_t *item, const 
                                   : "";
 }
 
-enum hf_status hf_import_note_source(const struct hf_import *m, struct hf_error *err)
+enum hf_status hf_import_note_source(const struct hf_import *m, const char *store_id,
+                                     struct hf_error *err)
 {
     const json_t *source = json_object_get(m->archive.manifest, "source");
     const bool is_daemon = strcmp(hf_json_text(source, "backend"), "holdfast") == 0;
@@ -231,8 +232,8 @@ enum hf_status hf_import_note_source(const struct hf_import *m, struct hf_error 
         if (add_snapshot(
                 m, hf_json_text(start, "directory"),
                 is_daemon ? hf_json_text(newest, "object") : exported_uri(export, newest, "copy"),
-                is_daemon ? "" : exported_uri(export, job, "plan"), is_daemon ? "" : NULL, loans,
-                err) != HF_OK)
+                is_daemon ? "" : exported_uri(export, job, "plan"), is_daemon ? store_id : NULL,
+                loans, err) != HF_OK)
             return err->status;
     }
     return hf_pending_notes_write(m->places, loans, err);

@@ -80,21 +80,25 @@ enum hf_status hf_pending_notes_record(const struct hf_gc_store *store, const js
                                        struct hf_error *err)
 {
     char cluster[HF_GC_FILES_PATH_MAX];
+    char next[HF_GC_FILES_PATH_MAX];
     char path[HF_GC_FILES_PATH_MAX];
 
     snprintf(cluster, sizeof cluster, "%s/%s", hf_json_text(export, "namespace"),
              hf_json_text(export, "cluster_id"));
     if (path_of(store, hf_json_text(export, "backend"), cluster, import_id, path, err) != HF_OK)
         return err->status;
-    if (unlink(path) != 0 && errno != ENOENT)
-        return hf_safe_errno(err, path);
     if (reason == NULL)
-        return HF_OK;
+        return unlink(path) == 0 || errno == ENOENT ? HF_OK : hf_safe_errno(err, path);
     json_auto_t *record = json_pack("{s:o*, s:O*}", "reason", json_string(reason), "loans", loans);
     hf_auto_free char *text = json_dumps(record, JSON_COMPACT);
-    return text != NULL
-               ? hf_files_folder_create(path, HF_BYTES_OF_STRING(text), HF_FILES_PRIVATE, err)
-               : hf_error_set(err, HF_NO_MEMORY, "out of memory");
+    if (text == NULL)
+        return hf_error_set(err, HF_NO_MEMORY, "out of memory");
+    if (hf_gc_path(next, err, "%s.new", path) != HF_OK)
+        return err->status;
+    unlink(next);
+    if (hf_files_folder_create(next, HF_BYTES_OF_STRING(text), HF_FILES_PRIVATE, err) != HF_OK)
+        return err->status;
+    return rename(next, path) == 0 ? hf_files_folder_sync(path, err) : hf_safe_errno(err, path);
 }
 
 static enum hf_status settle(struct hf_files_by_uri *storages, const char *path,
@@ -126,11 +130,11 @@ enum hf_status hf_pending_notes_settle(const struct hf_gc_store *store,
     const struct dirent *entry;
     enum hf_status status = path_of(store, backend, cluster, "", path, err);
 
-    if (status != HF_OK || access(path, F_OK) != 0)
+    if (status != HF_OK)
         return status;
     DIR *dir = opendir(path);
     if (dir == NULL)
-        return hf_safe_errno(err, path);
+        return errno == ENOENT || errno == ENOTDIR ? HF_OK : hf_safe_errno(err, path);
     while (status == HF_OK && (entry = readdir(dir)) != NULL) {
         if (!hf_gc_store_id_is_valid(entry->d_name) ||
             (hf_gc_store_path(store, "imports", entry->d_name, "undone", path, NULL) == HF_OK &&

@@ -589,7 +589,8 @@ class Notes(Evidence):
 
     def test_the_deletion_of_an_imports_source_writes_the_missing_note_first(self):
         for start, _, deletion in self.each_import_without_a_note():
-            self.check(self.attempt(*deletion).code != 0, "the source was deleted without a note")
+            refused = self.attempt(*deletion, "--state-dir", self.sandbox.state_directory("alice"), user="bob")
+            self.assertEqual(refused.code, UNAVAILABLE, self.explain(""))
             os.remove(f"{self.cp1}/.holdfast/borrowers")
             self.prepare(*deletion)
             shutil.rmtree(self.storage.ha_directory)
@@ -606,10 +607,20 @@ class Notes(Evidence):
                     os.remove(record)
                 self.assertEqual(self.attempt(*deletion).code, 0, self.explain(""))
 
+    def test_a_move_writes_the_missing_note_of_an_import_to_another_target(self):
+        next(self.each_import_without_a_note())
+        os.remove(f"{self.cp1}/.holdfast/borrowers")
+        self.prepare("import", "--from", "kubernetes", "--to", "holdfast", "--cluster-id", "green", "--move", "--storage-dir", self.uri(self.cp2))
+        self.assertEqual(len(os.listdir(f"{self.cp1}/.holdfast/borrowers")), 2)
+
     def test_the_undo_of_a_move_leaves_a_note_for_the_source(self):
         start = self.checkpoint(f"{self.cp1}/{JOB_A}", 3)
         self.store_job(self.zookeeper, "green", JOB_A, start)
         moved = self.prepare("import", "--from", self.zookeeper.location, "--to", "kubernetes", "--cluster-id", "green", "--move", "--storage-dir", self.uri(self.cp2))
+        shutil.rmtree(f"{self.cp1}/.holdfast/borrowers")
+        self.storage.write(f"{self.cp1}/.holdfast/borrowers", b"")
+        self.assertIn("repeat the undo", self.prepare("undo", self.undo_id(moved)).output)
+        os.remove(f"{self.cp1}/.holdfast/borrowers")
         self.prepare("undo", self.undo_id(moved))
         shutil.rmtree(self.storage.ha_directory)
         self.assertEqual(self.retain(self.cp1, *self.kubernetes.options, "--apply").code, UNAVAILABLE)

@@ -40,6 +40,7 @@ MAY_DELETE = {
     "daemon/replica.c": "objects in the metadata store",
     "maintenance/executor/work_dir.c": "a probe file in .holdfast",
     "maintenance/orphans/archive.c": "archives in the state directory",
+    "maintenance/orphans/pending_notes.c": "records of missing notes in the state directory",
     "maintenance/orphans/orphans.c": "the sightings in the state directory",
     "maintenance/storage/files_folder.c": "the implementation of maintenance/storage/destructive.h",
     "maintenance/storage/files_object.c": "the implementation of maintenance/storage/destructive.h",
