@@ -421,6 +421,21 @@ def _recreate_deleted_directory(world: World, output: str) -> bool:
     return True
 
 
+def _delete_note_of_replaced_store(world: World, output: str) -> bool:
+    """Follows the advice for the note of an ended job, but only if the note names a store that `holdfast restore` has replaced."""
+    current = world.daemon.get("/v1/status")["store_id"].encode()
+    for path, data in world.storage.snapshot().items():
+        if "/.holdfast/borrowers/" in path and os.path.basename(path) in output and data.startswith(b"holdfast ") and data.split(b" ")[1] not in (b"", current):
+            world.log(f"the administrator deletes {path}")
+            os.remove(path)
+            return True
+    return False
+
+
+def _follow_advice(world: World, output: str) -> bool:
+    return _recreate_deleted_directory(world, output) or ("/borrowers/" in output and _delete_note_of_replaced_store(world, output))
+
+
 def _is_outside_the_search(world: World, directory: str, checkpoint: str) -> bool:
     roots = [os.path.dirname(os.path.dirname(directory)), *(each for each in world.recorded_roots if directory.startswith(each + "/"))]
     return not world.storage.is_remote and not any(checkpoint.startswith(root + "/") for root in roots)
@@ -448,7 +463,7 @@ def collect_all(world: World, rng: random.Random) -> None:
     _collect_ha_directory(world, rng)  # HA files that no source explains keep their jobs
     for user in ("alice", "bob", "daemon"):  # the plans for a bucket are in each user's state directory
         for directory in _directories_with_trash(world):
-            while _recreate_deleted_directory(world, _purge(world, rng, directory, user).result.output):
+            while _follow_advice(world, _purge(world, rng, directory, user).result.output):
                 pass
     if directories := [each for each in _directories_with_trash(world) if not _trash_has_kept_jar(world, each) and not _trash_is_referenced(world, each)]:
         world.report("GARBAGE remains in the trash after gc purge", directories)
@@ -463,7 +478,7 @@ def collect_all(world: World, rng: random.Random) -> None:
             if _has_distant_claimant(world, directory):  # --unclaimed would be false, so the default must keep the files, and the rest requires the root
                 commands.run(world, rng, Actor("gc run --ended"), [word for word in arguments if word != "--unclaimed"])
                 arguments += ["--storage", world.storage.root]
-            while _recreate_deleted_directory(world, commands.run(world, rng, actor, arguments).result.output):
+            while _follow_advice(world, commands.run(world, rng, actor, arguments).result.output):
                 os.makedirs(directory, exist_ok=True)  # the first run may have removed it, and left files in the changelog
             swept |= {directory, world.changelog_directory(os.path.basename(directory))}
     if garbage := [path for path in _garbage(world) if job_directory(path) in swept]:
