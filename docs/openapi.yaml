@@ -30,6 +30,7 @@ paths:
                   session: {type: string}
                   ttl_ms: {type: integer}
                   remaining_ms: {type: integer}
+                  opened_ms: {type: integer}
                   revision: {type: integer}
                   quarantine:
                     type: object
@@ -107,6 +108,7 @@ paths:
                 required: [remaining_ms]
                 properties:
                   remaining_ms: {type: integer}
+                  opened_ms: {type: integer}
                 additionalProperties: true
         default:
           description: An error. The status field identifies the cause.

@@ -11,6 +11,7 @@
 #include "base/hash_table.h"
 #include "rpc/liveness.h"
 #include "rpc/rpc_state.h"
+#include "rpc/session_life.h"
 #include "rpc/stream_guard.h"
 #include "store/failsafe.h"
 
@@ -336,9 +337,10 @@ void hf_rpc_stream_session(struct hf_call *call)
     }
     /* "attached" is always the first line. */
     bool open = stream_begin(stream, call) &&
-                stream_send(stream, json_pack("{s:s, s:I, s:I}", "event", "attached",
-                                              "remaining_ms", (json_int_t)remaining, "heartbeat_ms",
-                                              (json_int_t)service->config->session_heartbeat));
+                stream_send(stream, hf_session_life_add(
+                                        service, sid, remaining,
+                                        json_pack("{s:s, s:I}", "event", "attached", "heartbeat_ms",
+                                                  (json_int_t)service->config->session_heartbeat)));
     /* The JobManager has connected again while it led: it compares session and fence with those
      * that it has. */
     if (open && hf_sessions_view(sessions, sid, &view) && view.leads) {

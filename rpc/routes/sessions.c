@@ -18,6 +18,7 @@
 #include "rpc/guard.h"
 #include "rpc/routes/run_facts.h"
 #include "rpc/routes/waiting_import.h"
+#include "rpc/session_life.h"
 #include "rpc/streams.h"
 #include "rpc/liveness.h"
 #include "rpc/rpc_state.h"
@@ -122,7 +123,7 @@ static void session_opened(struct hf_call *call)
                            : "leadership cannot be confirmed at the moment; retry the request");
         return;
     }
-    json_object_set_new(call->answer, "remaining_ms", json_integer((json_int_t)remaining));
+    hf_session_life_add(service, call->fence.session, remaining, call->answer);
     json_object_set_new(call->answer, "revision",
                         json_integer((json_int_t)call->submission.revision));
     owner_came(call->arg);
@@ -304,7 +305,8 @@ static void session_renew(struct hf_call *call)
         hf_call_refuse(call, status, "leadership cannot be confirmed at the moment");
         return;
     }
-    hf_call_answer(call, json_pack("{s:I}", "remaining_ms", (json_int_t)remaining));
+    hf_call_answer(call,
+                   hf_session_life_add(service, call->fence.session, remaining, json_object()));
 }
 
 static void withdrawal_written(struct hf_call *call)

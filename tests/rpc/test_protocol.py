@@ -136,6 +136,20 @@ class Protocol(unittest.TestCase):
         left = self.expect(self.daemon.call("POST", f"{jm.base}/sessions/{jm.sid}/renew", {}), 200)["remaining_ms"]
         self.assertTrue(0 < left <= 300000, left)
 
+    def test_a_session_that_a_delayed_request_has_reopened_is_distinguishable(self):
+        jm = self.leader()
+        path = f"{jm.base}/sessions/{jm.sid}"
+
+        def repeat_opening():
+            opened = self.expect(self.daemon.call("POST", f"{jm.base}/sessions", {"session": jm.sid, "holder": "test:" + jm.sid[:4], "ttl_ms": 300000}), 200)
+            jm.stream = Stream(self.daemon, f"{path}/events")
+            return {each["opened_ms"] for each in (opened, jm.stream.next(), self.expect(self.daemon.call("POST", f"{path}/renew", {}), 200))}
+
+        self.assertEqual(repeat_opening(), {jm.opened["opened_ms"]})
+        self.expect(self.daemon.call("DELETE", path), 200)
+        [reopened] = repeat_opening()
+        self.assertGreater(reopened, jm.opened["opened_ms"])
+
     def test_a_body_that_is_not_needed_costs_no_connection(self):
         jm = self.leader()
         connection = self.daemon.connect(BOUND_S)

@@ -164,6 +164,15 @@ static void session_over(struct client *c, const char *why)
     stream_break(c);
 }
 
+static void session_renewed(struct client *c, uint64_t sent_us, uint64_t remaining_ms,
+                            uint64_t opened_ms)
+{
+    if (opened_ms == c->opened_ms)
+        life_until(c, sent_us, remaining_ms);
+    else
+        session_over(c, "a delayed request has opened it again");
+}
+
 static void session_talk(struct client *c)
 {
     struct request request = {.cluster = c->cluster, .session = c->session, .contend = true};
@@ -228,6 +237,7 @@ static void session_reply(struct client *c, const struct reply *reply)
         }
         c->session = reply->request.session;
         c->has_session = true;
+        c->opened_ms = reply->opened_ms;
         c->session_cut = false;
         c->end_local_us = 0;
         c->next_renew_us = now_us(c) + ttl_us() / 4;
@@ -236,7 +246,7 @@ static void session_reply(struct client *c, const struct reply *reply)
         break;
     case OP_RENEW:
         if (reply->status == HF_OK)
-            life_until(c, sent, reply->remaining_ms);
+            session_renewed(c, sent, reply->remaining_ms, reply->opened_ms);
         else if (reply->status == HF_GONE)
             session_over(c, "GONE");
         break;
@@ -275,7 +285,7 @@ static void line_arrives(struct client *c, const struct line *line)
         c->attached = true;
         if (c->talk[0].busy && c->talk[0].request.kind == OP_ATTACH)
             c->talk[0].busy = false;
-        life_until(c, c->attach_sent_us, line->remaining_ms);
+        session_renewed(c, c->attach_sent_us, line->remaining_ms, line->opened_ms);
         break;
     case LINE_GRANTED:
         if (c->closing || (c->held && c->fence == line->fence))

@@ -261,6 +261,16 @@ static void plain_done(struct replica *r, struct task *task)
     reply_send(r, &task->reply);
 }
 
+static uint64_t opened_ms(struct replica *r, struct hf_session_id sid)
+{
+    struct hf_session_info session;
+    uint64_t revision;
+
+    return hf_session_get(hf_journal_confirmed(r->journal, &revision), sid, &session)
+               ? session.opened_ms
+               : 0;
+}
+
 static void session_opened(struct replica *r, struct task *task)
 {
     struct hf_session_id sid = task->request.session;
@@ -275,6 +285,7 @@ static void session_opened(struct replica *r, struct task *task)
     if (status == HF_OK) {
         status = hf_sessions_renew(r->sessions, sid, local_ms(r->index), replica_proof_ms(r),
                                    &task->reply.remaining_ms);
+        task->reply.opened_ms = opened_ms(r, sid);
         if (status == HF_UNAVAILABLE)
             status = HF_UNKNOWN;
     } else if (task->undo) {
@@ -340,6 +351,7 @@ static void session_renew(struct replica *r, const struct request *request)
     jobmanager_heard(r, request);
     reply.status = hf_sessions_renew(r->sessions, request->session, local_ms(r->index),
                                      replica_proof_ms(r), &reply.remaining_ms);
+    reply.opened_ms = opened_ms(r, request->session);
     struct hf_session_info info;
     uint64_t revision;
     if (reply.status == HF_OK && sim->fault_seen[FAULT_FULL] == 0 &&
@@ -391,6 +403,7 @@ static void session_attach(struct replica *r, const struct request *request)
     }
     line.kind = LINE_ATTACHED;
     line.remaining_ms = remaining;
+    line.opened_ms = opened_ms(r, sid);
     service_line(r, stream, &line);
     struct hf_keyspace ks = hf_journal_confirmed(r->journal, &revision);
     if (hf_sessions_view(r->sessions, sid, &view) && view.leads &&

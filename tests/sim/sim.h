@@ -489,6 +489,7 @@ struct reply {
     struct request request;
     enum hf_status status;
     uint64_t remaining_ms;
+    uint64_t opened_ms;
     uint64_t from, to;
     uint64_t revision;
     int replica;
@@ -502,6 +503,7 @@ struct line {
     uint64_t stream;
     uint64_t fence;
     uint64_t remaining_ms;
+    uint64_t opened_ms;
     struct hf_session_id session;
     char leader_session[37];
     int replica;
@@ -695,6 +697,7 @@ struct client {
     struct hf_session_id session;
     bool has_session;
     uint64_t end_local_us; /* of its life, on its own clock */
+    uint64_t opened_ms;
     bool held;
     uint64_t fence;
     char leader_session[37];

@@ -71,6 +71,8 @@ final class ElectionDriver implements AutoCloseable {
     private volatile String session; /* written under the lock */
     /* Under the lock. */
     private long endNanos;
+    /** Distinguishes sessions with the same ID. 0: an older daemon has opened the session. */
+    private long openedMs;
     private long wallOffset;
     private Leadership held;
     /** A session that this process has given up and holdfastd may still keep. */
@@ -110,12 +112,16 @@ final class ElectionDriver implements AutoCloseable {
 
     // ------------------------------------------------------------------ life
 
-    private void lifeUntil(String of, long sentNanos, long remainingMillis) {
+    private void lifeUntil(String of, long sentNanos, JsonNode response) {
         synchronized (lock) {
             if (!of.equals(session)) {
                 return;
             }
-            long end = sentNanos + (long) (remainingMillis * RATE_MARGIN * 1_000_000);
+            if (openedMs != 0 && response.path("opened_ms").asLong(openedMs) != openedMs) {
+                ended(of, "the session has ended, and a delayed request has opened another with its ID");
+                return;
+            }
+            long end = sentNanos + (long) (response.path("remaining_ms").asLong() * RATE_MARGIN * 1_000_000);
             if (end - endNanos > 0) {
                 endNanos = end;
                 isIsolated = false;
@@ -211,7 +217,7 @@ final class ElectionDriver implements AutoCloseable {
                                     Duration.ofMillis(Math.max(200, cluster.sessionTimeout.toMillis() / 5)))
                             .json();
             /* Retries happen within the call; the time of the first try is the safe one to count from. */
-            lifeUntil(of, sent, answer.path("remaining_ms").asLong());
+            lifeUntil(of, sent, answer);
             peer.acknowledged(report);
         } catch (HoldfastException e) {
             if (e.is("GONE")) {
@@ -380,6 +386,7 @@ final class ElectionDriver implements AutoCloseable {
         JsonNode answer = postSession(body, owner);
         synchronized (lock) {
             session = id;
+            openedMs = answer.path("opened_ms").asLong();
             endNanos = sent + (long) (answer.path("remaining_ms").asLong() * RATE_MARGIN * 1_000_000);
             wallOffset = System.currentTimeMillis() - System.nanoTime() / 1_000_000;
         }
@@ -492,7 +499,7 @@ final class ElectionDriver implements AutoCloseable {
         switch (event.path("event").asText()) {
             case "attached":
                 attached = true;
-                lifeUntil(of, sent, event.path("remaining_ms").asLong());
+                lifeUntil(of, sent, event);
                 peer.attached();
                 cluster.warmup.begin();
                 break;

@@ -71,6 +71,8 @@ final class FakeDaemon implements AutoCloseable {
     /** Of {@link Fault#SLOW}, in milliseconds. */
     static final long SLOW = 2500;
 
+    volatile long openedMs = 1;
+
     private final HttpServer server;
     private final HttpServer standby;
     private final ExecutorService threads = Executors.newCachedThreadPool(task -> {
@@ -567,7 +569,7 @@ final class FakeDaemon implements AutoCloseable {
                 contend();
             }
         }
-        out.put("remaining_ms", ttl);
+        out.put("remaining_ms", ttl).put("opened_ms", openedMs);
         notifyAll();
     }
 

@@ -71,6 +71,12 @@ class FaultTest extends Leading {
         assertThrows(PossibleInconsistentStateException.class, () -> add(store, 1));
     }
 
+    @Test
+    void renewal_of_a_reopened_session_ends_the_leadership() throws Exception {
+        daemon.openedMs = 2;
+        events.expect("grant", "revoke", "grant");
+    }
+
     /** Leads on an installation of two replicas, with times so long that waiting for them fails the test. */
     private void leadWithTwoReplicas() throws Exception {
         daemon.ttl = 60_000;
