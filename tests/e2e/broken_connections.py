@@ -38,9 +38,13 @@ class BehindCable(Holdfastd):
 
 def break_once(cable, leader, away_s):
     """How long the leader was without its event stream, in ms."""
+    def cut():  # /proc/net/tcp is no atomic snapshot, so one reading can miss the connection
+        cable.mend()
+        return (ports := ports_of(leader.pid) & cable.ports()) and cable.cut(ports)
+
     before = cable.marks
     begin = time.monotonic()
-    require(cable.cut(ports_of(leader.pid)) > 0, "the leader had no connection to holdfastd")
+    wait_until(cut, 10, "a connection of the leader to holdfastd")
     time.sleep(away_s)
     cable.mend()
     wait_until(lambda: cable.marks > before, 60, "the leader to be connected again", poll=0.002)

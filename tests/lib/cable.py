@@ -36,6 +36,11 @@ class Cable:
         self.port = self._server.getsockname()[1]
         threading.Thread(target=self._accept, name="cable", daemon=True).start()
 
+    def ports(self):
+        """The client ports of the open connections."""
+        with self._mutex:
+            return set(self._pairs)
+
     def cut(self, ports):
         """Resets the connections from these ports, on both sides, and new ones until it is mended; how many those were."""
         self._is_cut = True
