@@ -291,10 +291,16 @@ static enum hf_status settle_notes(struct hf_cli *cli, struct hf_error *err)
     struct hf_files_by_uri mounted = {0};
     struct hf_gc_store store;
 
-    if (hf_cli_state_dir(cli, state_dir, NULL) != HF_OK ||
-        hf_orphans_place(&store, state_dir, NULL) != HF_OK ||
-        (cli->opt.state_dir == NULL && access(store.folder, X_OK) != 0))
+    if (hf_cli_state_dir(cli, state_dir, err) != HF_OK ||
+        hf_orphans_place(&store, state_dir, err) != HF_OK)
+        return cli->opt.state_dir != NULL ? err->status : HF_OK;
+    if (cli->opt.state_dir == NULL && access(store.folder, X_OK) != 0)
         return HF_OK;
+    if (!cli->opt.with_files && access(state_dir, X_OK) != 0)
+        return hf_error_set(err, HF_INVALID,
+                            "--state-dir %.300s cannot be opened; name the state directory of the "
+                            "import. Nothing was changed",
+                            state_dir);
     const enum hf_status status = hf_pending_notes_settle(
         &store, &mounted, "holdfast", hf_cli_cluster_name(cli, cli->args[0], name), err);
     hf_files_by_uri_release(&mounted);

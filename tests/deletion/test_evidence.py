@@ -589,6 +589,8 @@ class Notes(Evidence):
 
     def test_the_deletion_of_an_imports_source_writes_the_missing_note_first(self):
         for start, _, deletion in self.each_import_without_a_note():
+            if deletion[1] == "delete":
+                self.assertEqual(self.attempt(*deletion, "--state-dir", f"{self.cp2}/mistyped").code, 2, self.explain(""))
             refused = self.attempt(*deletion, "--state-dir", self.sandbox.state_directory("alice"), user="bob")
             self.assertEqual(refused.code, UNAVAILABLE, self.explain(""))
             os.remove(f"{self.cp1}/.holdfast/borrowers")
