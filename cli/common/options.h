@@ -174,7 +174,7 @@ enum hf_cli_option_class {
       "a storage root of the installation, whose checkpoints keep the files that they reference; it is only read (repeatable)") \
     X(mirror, "mirror", 0, TARGET, OWN, "DIR", "the mirror with the cluster's restore points (default: the daemon's mirror.target)") \
     X(allow_missing_notes, "allow-missing-notes", 0, FLAG, OWN, NULL, \
-      "move even if a note cannot be written beside the checkpoints; first name the new HA service in each cleanup there")
+      "succeed even if a note cannot be written beside the checkpoints; first name the new HA service in each cleanup there")
 /* clang-format on */
 
 struct hf_cli_values {

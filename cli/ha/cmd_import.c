@@ -29,6 +29,8 @@ struct command {
     const struct hf_evidence *seen;
     /* The target has the HA metadata. */
     bool is_written;
+    /* A note for a copy is missing, and the user has not accepted that. */
+    bool lacks_note;
 };
 
 static const struct hf_gc_store *notes_of(const struct command *c)
@@ -209,6 +211,7 @@ static bool note_loans(struct command *c, struct hf_error *why)
         hf_import_note_loans(&t->import, hf_json_text(daemon, "store_id"), &pending, why) != HF_OK;
     if (has_failed && requires_notes(t->cli))
         return false;
+    c->lacks_note = has_failed && !t->cli->opt.allow_missing_notes;
     if (has_failed)
         hf_cli_warn(
             "no note was left in a directory that the jobs reference: %s. Name the new HA "
@@ -216,8 +219,7 @@ static bool note_loans(struct command *c, struct hf_error *why)
             why->text, t->cli->opt.move ? "" : " before you delete the source");
     if (t->note[0] != '\0' &&
         hf_pending_notes_record(notes_of(c), t->import.archive.manifest, strrchr(t->note, '/') + 1,
-                                pending, has_failed && !t->cli->opt.move ? why->text : NULL,
-                                &unrecorded) != HF_OK)
+                                pending, c->lacks_note ? why->text : NULL, &unrecorded) != HF_OK)
         hf_cli_warn("the record of missing notes was not updated: %s", unrecorded.text);
     /* The source may have been copied to another target too. */
     return !t->cli->opt.move ||
@@ -355,8 +357,8 @@ static bool check_notes(const struct hf_import_target *t, struct hf_error *why)
             "%s. Without a note there, a cleanup that does not name the new HA service can delete "
             "the jobs' files%s",
             why->text,
-            requires_notes(t->cli)
-                ? ". If the note cannot be written, --move may require --allow-missing-notes"
+            !t->cli->opt.allow_missing_notes
+                ? ". If the note cannot be written, the import requires --allow-missing-notes"
                 : "");
     return true;
 }
@@ -396,7 +398,16 @@ static int import_write(struct command *c, const char *warning)
     c->is_written = true;
     if (record_step(t, HF_IMPORT_WHOLE, &err) != HF_OK && is_recorded)
         return hf_cli_fail(&err);
-    return report(c, "imported");
+    code = report(c, "imported");
+    if (code != 0 || !c->lacks_note)
+        return code;
+    fflush(t->cli->out);
+    return hf_cli_refuse(
+        HF_UNAVAILABLE,
+        "the import is complete, but a note that protects the jobs' files is missing. Keep the "
+        "source's HA metadata, and do not start the cluster there. "
+        "Correct the cause and repeat the import, or name the new HA service in each cleanup and "
+        "add --allow-missing-notes");
 }
 
 /* ------------------------------------------------------------------------- with --from */
@@ -558,7 +569,7 @@ static int import_from(struct command *c)
                    : hf_cli_fail_with_verdicts(c->target.cli, c->target.import.verdicts, &err);
     if (cli->opt.dry_run)
         return code;
-    if (code != 0 && c->target.note[0] == '\0' && c->source.archive[0] != '\0')
+    if (code != 0 && !c->is_written && c->target.note[0] == '\0' && c->source.archive[0] != '\0')
         hf_archive_drop(c->source.archive); /* the target is unchanged */
     return code == 0 ? leave_source(c) : code;
 }
@@ -669,7 +680,7 @@ const struct hf_cli_command hf_command_import = {
     .rules = {{"from", .excludes = "ARCHIVE"},
               {"in", .excludes = "ARCHIVE from"},
               {"move", .excludes = "ARCHIVE"},
-              {"allow-missing-notes", .needs = "move"},
+              {"allow-missing-notes", .excludes = "undo"},
               {"with-files", .excludes = "ARCHIVE"},
               {"undo", .needs = "ARCHIVE"},
               {"storage-dir",
@@ -682,7 +693,7 @@ const struct hf_cli_command hf_command_import = {
               {5, "the cluster may be running, or the target has other HA state"},
               {8,
                "a result store, a job's JARs or rewritten paths were not checked; with --undo, a "
-               "job at the import's source. Also if --move cannot leave the note "
-               "that protects the checkpoints"},
+               "job at the import's source. Also if the note that protects the checkpoints cannot "
+               "be written"},
               {10, "the archive is corrupt, or an imported job is not restorable"}},
 };

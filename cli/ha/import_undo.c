@@ -27,6 +27,7 @@ struct undo {
     bool restores_source;
     bool is_source_unchecked;
     bool is_note;
+    struct hf_error unnoted;             /* why the restored source has no borrower note */
     char not_checked[HF_ERROR_TEXT_MAX]; /* of the last load of the roots */
     enum hf_import_step step;
     char path[HF_GC_FILES_PATH_MAX];
@@ -235,10 +236,19 @@ static void note_source(struct undo *u)
     if (u->source.place.sources != NULL && u->source.place.kind == HF_HA_HOLDFAST)
         (void)!hf_cli_get(u->target.cli, "/v1/status", &daemon, &why);
     if (hf_import_note_source(m, hf_json_text(daemon, "store_id"), &why) != HF_OK)
-        hf_cli_warn(
-            "no note leads from the checkpoints to the restored source: %s. Correct the cause and "
-            "repeat the undo, or name the source's HA service in each cleanup",
-            why.text);
+        hf_error_set(&u->unnoted, HF_UNAVAILABLE,
+                     "the import is undone, but no note leads from the checkpoints to the restored "
+                     "source. Correct the cause and "
+                     "repeat the undo, or name the source's HA service in each cleanup. Cause: %s",
+                     why.text);
+}
+
+static int report(struct undo *u, const char *result)
+{
+    const int code = hf_import_target_report(&u->target, result);
+
+    fflush(u->target.cli->out);
+    return code == 0 && u->unnoted.status != HF_OK ? hf_cli_fail(&u->unnoted) : code;
 }
 
 static enum hf_status undo_all(struct undo *u, struct hf_error *err)
@@ -313,7 +323,7 @@ static int undo_run(struct undo *u)
         (u->is_note ? hf_import_note_has(u->path, "undone") : u->step == HF_IMPORT_UNDONE)) {
         hf_import_warn(m, "the import has already been undone");
         note_source(u);
-        return hf_import_target_report(t, result);
+        return report(u, result);
     }
     if (status == HF_OK)
         status = hf_import_files_find(&t->place.sources->orphans.store, &t->home, &m->files, &err);
@@ -347,10 +357,10 @@ static int undo_run(struct undo *u)
     hf_import_files_release(&m->files);
     if (code != 0)
         return code;
-    code = status == HF_OK ? hf_import_target_report(t, result) : hf_cli_fail(&err);
+    code = status == HF_OK ? report(u, result) : hf_cli_fail(&err);
     if (lacks_source)
         hf_import_print_remedy(t);
-    if (code != 0 || !u->is_source_unchecked)
+    if ((code != 0 && u->unnoted.status == HF_OK) || !u->is_source_unchecked)
         return code;
     if (u->restores_source)
         return hf_cli_undo_not_checked(t->cli);

@@ -228,13 +228,19 @@ enum hf_status hf_import_note_source(const struct hf_import *m, const char *stor
         json_auto_t *key = json_pack("{s:s}", "id", hf_json_text(start, "job"));
         const json_t *job = hf_json_find_id(json_object_get(export, "jobs"), key);
         const json_t *checkpoints = json_object_get(job, "checkpoints");
-        const json_t *newest = json_array_get(checkpoints, json_array_size(checkpoints) - 1);
-        if (add_snapshot(
-                m, hf_json_text(start, "directory"),
-                is_daemon ? hf_json_text(newest, "object") : exported_uri(export, newest, "copy"),
-                is_daemon ? "" : exported_uri(export, job, "plan"), is_daemon ? store_id : NULL,
-                loans, err) != HF_OK)
-            return err->status;
+        /* An older retained checkpoint may be in another job's directory. */
+        const size_t count = json_array_size(checkpoints);
+        for (size_t k = 0; k == 0 || k < count; k++) {
+            const json_t *checkpoint = json_array_get(checkpoints, k);
+            if (add_snapshot(m,
+                             k + 1 < count ? hf_archived_directory(checkpoint)
+                                           : hf_json_text(start, "directory"),
+                             is_daemon ? hf_json_text(checkpoint, "object")
+                                       : exported_uri(export, checkpoint, "copy"),
+                             is_daemon ? "" : exported_uri(export, job, "plan"),
+                             is_daemon ? store_id : NULL, loans, err) != HF_OK)
+                return err->status;
+        }
     }
     return hf_pending_notes_write(m->places, loans, err);
 }

@@ -585,7 +585,20 @@ class Notes(Evidence):
                 source, start = "holdfast", job.complete(3)
                 job.suspend()
             self.storage.write(f"{self.cp1}/.holdfast/borrowers", b"")
-            yield start, self.prepare("import", "--from", source, "--to", self.zookeeper.location, "--cluster-id", "green"), deletion
+            imported = self.attempt("import", "--from", source, "--to", self.zookeeper.location, "--cluster-id", "green")
+            self.assertEqual(imported.code, UNAVAILABLE, self.explain(""))
+            yield start, imported, deletion
+
+    def test_a_repeated_import_writes_or_waives_its_missing_note(self):
+        for waiver in (), ("--allow-missing-notes",):
+            _, _, deletion = next(self.each_import_without_a_note())
+            copy = "import", "--from", "kubernetes", "--to", self.zookeeper.location, "--cluster-id", "green"
+            self.assertEqual(self.attempt(*copy).code, UNAVAILABLE, self.explain(""))
+            if not waiver:
+                os.remove(f"{self.cp1}/.holdfast/borrowers")
+            self.prepare(*copy, *waiver)
+            self.assertEqual(os.path.isdir(f"{self.cp1}/.holdfast/borrowers"), not waiver)
+            self.prepare(*deletion)
 
     def test_the_deletion_of_an_imports_source_writes_the_missing_note_first(self):
         for start, _, deletion in self.each_import_without_a_note():
@@ -621,7 +634,9 @@ class Notes(Evidence):
         moved = self.prepare("import", "--from", self.zookeeper.location, "--to", "kubernetes", "--cluster-id", "green", "--move", "--storage-dir", self.uri(self.cp2))
         shutil.rmtree(f"{self.cp1}/.holdfast/borrowers")
         self.storage.write(f"{self.cp1}/.holdfast/borrowers", b"")
-        self.assertIn("repeat the undo", self.prepare("undo", self.undo_id(moved)).output)
+        for _ in range(2):
+            undone = self.attempt("undo", self.undo_id(moved))
+            self.check(undone.code == UNAVAILABLE and "repeat the undo" in undone.output, "the undo hides the missing note")
         os.remove(f"{self.cp1}/.holdfast/borrowers")
         self.prepare("undo", self.undo_id(moved))
         shutil.rmtree(self.storage.ha_directory)

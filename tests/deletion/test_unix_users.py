@@ -419,7 +419,8 @@ class Users(Tree):
             give(self.storage.root, group=SHARED, directories=0o775)
             os.chown(far, owner, SHARED)
             os.chmod(far, mode)
-            result = self.run_as(user, "import", "--from", "kubernetes", "--kubeconfig", self.sandbox.kubeconfig, "--to", "holdfast", "--cluster-id", "orders", "--yes")
+            result = self.run_as(user, "import", "--from", "kubernetes", "--kubeconfig", self.sandbox.kubeconfig, "--to", "holdfast", "--cluster-id", "orders", "--yes",
+                                 code=0 if has_note else 8)
             self.assertEqual((bool(glob.glob(f"{far}/.holdfast/borrowers/*")), messages.NO_NOTE in result.output), (has_note, not has_note))
 
     def test_a_move_requires_the_note_that_the_user_may_not_write(self):
