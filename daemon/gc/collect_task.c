@@ -6,6 +6,7 @@
  * If something cannot be read, the task fails with the cause and is retried later. */
 #include "daemon/gc/collect_task.h"
 
+#include "maintenance/executor/pins.h"
 #include "maintenance/storage/files_folder.h"
 #include "maintenance/storage/files_object.h"
 #include "base/log.h"
@@ -16,6 +17,7 @@
 #include "maintenance/executor/apply.h"
 #include "maintenance/executor/history.h"
 #include "maintenance/request/request.h"
+#include "maintenance/sweep/discard_identity.h"
 #include "maintenance/sweep/planning.h"
 #include "loop/clock.h"
 #include "store/clusters.h"
@@ -497,6 +499,12 @@ static enum hf_status carry_out(struct hf_collect_task *task, const struct hf_gc
         return hf_error_set(&task->err, HF_CONFLICT,
                             "%" PRIu64 " file(s) were kept because they have become needed",
                             done.needed);
+    if (status == HF_OK && done.large > 0)
+        return hf_error_set(&task->err, HF_CONFLICT,
+                            "%" PRIu64
+                            " file(s) were kept because they are too large for the trash; use "
+                            "`holdfast gc run --delete`",
+                            done.large);
     return status;
 }
 
@@ -551,9 +559,8 @@ static enum hf_status run_stored(struct hf_collect_task *task, struct hf_gc_targ
         status == HF_OK && task->result.to_go > 0 && !(discards && task->result.waiting > 0);
     if (runs)
         status = carry_out(task, p);
-    if (!runs || (discards && status == HF_OK)) {
-        /* Drops a plan that was not carried out, and one of discards once it is done: a
-         * recorded deletion is not undone, and the audit keeps a line for each file. */
+    if (!runs || (!task->result.trash && status == HF_OK)) {
+        /* The plan has nothing to undo. The audit log has a line for each deleted file. */
         (void)!hf_gc_planning_forget(p, task->result.plan_id, &ignored);
         task->result.plan_id[0] = '\0';
     }
@@ -579,7 +586,7 @@ static enum hf_status load_for_purge(void *arg, struct hf_roots *out, struct hf_
     return status;
 }
 
-/* Files that sweeps have moved to the trash go for good after trash.keep. */
+/* Purges the daemon's runs that are older than trash.keep. */
 static enum hf_status empty_trash(struct hf_collect_task *task, struct hf_gc_target *target)
 {
     struct purge_roots roots = {.task = task};
@@ -622,6 +629,37 @@ static enum hf_status hide_record(struct hf_collect_task *task, enum hf_status s
                         "not read; the daemon's log has the cause (gc.not_checked)");
 }
 
+/* Released versions finish discards with credentials that may delete but not write. */
+static bool may_use_trash(const struct hf_collect_task *task, const struct hf_gc_store *store)
+{
+    char path[HF_GC_FILES_PATH_MAX] = "";
+    struct hf_error ignored;
+
+    if (!hf_gc_store_is_remote(store))
+        return true;
+    const bool is_denied =
+        hf_pins_announce(store, task->id, "discard", path, &ignored) == HF_OK && path[0] == '\0';
+    hf_pins_withdraw(store, path);
+    return !is_denied;
+}
+
+/* File times can mistake another cluster's checkpoint for the discarded one, so such a discard must be reversible.
+ * It also purges, because the default policy runs no sweep that would. */
+static enum hf_status run_discards(struct hf_collect_task *task, struct hf_gc_target *target,
+                                   struct hf_gc_planning *p)
+{
+    task->result.trash =
+        hf_gc_discard_relies_on_time(target->needs) && may_use_trash(task, &target->store);
+    const enum hf_status status = run_stored(task, target, p);
+
+    if (status == HF_OK && task->result.plan_id[0] != '\0' && empty_trash(task, target) != HF_OK) {
+        hf_log_warn("gc.not_checked", "job=%s cause=the trash is kept: %s", task->id,
+                    task->err.text);
+        task->err = (struct hf_error){0};
+    }
+    return status;
+}
+
 /* The marks are there; the files are judged now. */
 static enum hf_status task_collect(struct hf_collect_task *task, struct hf_gc_target *target)
 {
@@ -646,7 +684,7 @@ static enum hf_status task_collect(struct hf_collect_task *task, struct hf_gc_ta
         /* After an incomplete check, the shared files are left to a sweep too. */
         p.released = hf_gc_needs_goal(target->needs) == HF_GC_DISCARD_ALL &&
                      (not_checked[0] == '\0' || HF_MUTANT(gc_discard_ignores_not_checked));
-        return run_stored(task, target, &p);
+        return run_discards(task, target, &p);
     }
     if (task->what == HF_COLLECT_PLAN) {
         status = hf_gc_planning_make(&p, &task->err);

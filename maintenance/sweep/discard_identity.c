@@ -3,6 +3,7 @@
 #include "base/mutant.h"
 #include "maintenance/sweep/needs.h"
 
+#include <inttypes.h>
 #include <string.h>
 
 static enum hf_status find_state_id(struct hf_gc_files *files, const char *folder,
@@ -68,4 +69,48 @@ enum hf_status hf_gc_discard_identify(void *arg, const char *folder,
     }
     *out_is_discarded = !hf_gc_discard_spares(needs, checkpoint->id, checkpoint->modified_ms);
     return status;
+}
+
+static enum hf_status on_other_file(void *arg, const struct hf_gc_entry *entry)
+{
+    (void)arg;
+    return entry->kind == HF_GC_FILE ? HF_EXISTS : HF_OK;
+}
+
+enum hf_status hf_gc_discard_confirm(const struct hf_gc_target *target, struct hf_error *err)
+{
+    char folder[HF_GC_FILES_PATH_MAX];
+
+    for (size_t i = 0; i < target->needs->limit_count; i++) {
+        struct hf_gc_limit now = target->needs->limits[i];
+        struct hf_error why = {0};
+        if (!now.has_state_id)
+            continue;
+        enum hf_status status =
+            hf_gc_path(folder, &why, "%s/chk-%" PRIu64, target->roots[0], now.id);
+        if (status == HF_OK)
+            status = find_state_id(target->sweep.files, folder, &now, &why);
+        if (status == HF_NOT_FOUND) /* the JobManager has finished the discard */
+            status = target->sweep.files->ops->list(target->sweep.files, folder, false,
+                                                    on_other_file, NULL, &why);
+        else if (status == HF_OK && !now.has_state_id)
+            status = HF_EXISTS;
+        if (status == HF_EXISTS)
+            return hf_error_set(
+                err, HF_CONFLICT,
+                "nothing is deleted, because %.300s has changed during the plan. Try again",
+                folder);
+        if (status != HF_OK && status != HF_NOT_FOUND)
+            return hf_error_set(err, status, "%s", why.text);
+    }
+    return HF_OK;
+}
+
+bool hf_gc_discard_relies_on_time(const struct hf_gc_needs *needs)
+{
+    for (size_t i = 0; i < needs->limit_count; i++) {
+        if (needs->limits[i].state_id[0] == '\0')
+            return true;
+    }
+    return false;
 }

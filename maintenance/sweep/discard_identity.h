@@ -11,5 +11,11 @@ HF_MUST_USE enum hf_status hf_gc_discard_identify(void *arg, const char *folder,
                                                   bool *out_is_discarded, struct hf_error *err);
 /* Whether a file of chk-<id> may belong to another checkpoint. Call after the checkpoints were read. */
 bool hf_gc_discard_spares(const struct hf_gc_needs *needs, uint64_t id, uint64_t modified_ms);
+/* Call after the files were listed. A checkpoint that is still in place shows that the marks and the listing
+ * were its own. HF_CONFLICT: it was replaced in between. */
+HF_MUST_USE enum hf_status hf_gc_discard_confirm(const struct hf_gc_target *target,
+                                                 struct hf_error *err);
+/* Whether a discard lacks a state ID, so that only file times identify its checkpoint. */
+bool hf_gc_discard_relies_on_time(const struct hf_gc_needs *needs);
 
 #endif

@@ -427,6 +427,6 @@ enum hf_status hf_gc_review_end(struct hf_gc_target *target, struct hf_gc_marks 
     if (needs->searched != HF_GC_NOT_SEARCHED)
         marks->elsewhere += hf_stored_roots_extent(needs->stored)->checkpoints;
     return needs->search_error.status == HF_OK
-               ? HF_OK
+               ? hf_gc_discard_confirm(target, err)
                : hf_error_set(err, needs->search_error.status, "%s", needs->search_error.text);
 }

@@ -202,7 +202,8 @@ def discard_by_daemon(work, server, files):
             manager.call("PUT", f"/graphs/{JOB}", b"graph", {"Content-Type": "application/octet-stream"})
             for number in (6, 7):
                 begun = int(OLD * 1000) + number
-                code, answer, _ = manager.commit(JOB, number, pointer=f"{prefix}/chk-{number}", started_ms=begun, completed_ms=begun + 1)
+                code, answer, _ = manager.commit(JOB, number, pointer=f"{prefix}/chk-{number}", started_ms=begun, completed_ms=begun + 1,
+                                                 properties={"type": "CHECKPOINT", "discard_on": ["subsumed"], "state_id": str(uuid.UUID(int=0))})
                 assert code == 200, answer
             begin = time.monotonic()
             wait_until(lambda: daemon.call("GET", "/v1/gc")[1]["totals"]["discards_finished"] >= 1, 300, "the discard to be finished", poll=0.02)

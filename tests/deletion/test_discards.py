@@ -1,4 +1,5 @@
 """A recorded discard deletes the checkpoint that it was recorded for, and no other. Pins are honored."""
+import glob
 import itertools
 import os
 import shutil
@@ -173,6 +174,57 @@ class Discards(Scenario):
                 files = [f"{later}/{name}" for name in os.listdir(later)]
                 finish()
                 self.assert_exist(*files)
+
+    def test_a_discard_spares_a_checkpoint_that_replaces_its_own_during_the_plan(self):
+        def replace(request):
+            if request.method == "GET" and request.path.endswith("chk-1/_metadata") and not files and next(reads) == last_read:
+                shutil.rmtree(first)
+                self.checkpoint(os.path.dirname(first), 1)
+                if is_pending:
+                    os.remove(f"{first}/_metadata")
+                files.extend(glob.glob(f"{first}/*"))
+
+        for last_read, is_pending in itertools.product((1, 2), (False, True)):
+            with self.subTest(last_read=last_read, is_pending=is_pending):
+                self.reset(in_bucket=True)
+                first, files, reads = self.complete_with_state_id(PluginJob(self, "orders", JOB_A, self.cp1)), [], itertools.count(1)
+                self.sandbox.bucket.server.after_request = replace
+                self.attempt("gc", "run", "orders", JOB_A, "--delete")
+                require(files, self.explain("the checkpoint was not replaced"))
+                self.assert_exist(*files)
+
+    def trashed_runs(self):
+        return [path.split("/")[-4] for path in glob.glob(f"{self.cp1}/.holdfast/trash/*/*/chk-*/_metadata")]
+
+    def test_a_discard_without_a_state_id_can_be_undone(self):
+        """The clock stands still, so the other cluster's checkpoint has the time of the discarded one."""
+        for in_bucket in False, True:
+            self.reset(in_bucket=in_bucket)
+            job = PluginJob(self, "orders", JOB_A, self.cp1)
+            job.complete(2, deletes=job.complete(1), reports=False)
+            later = self.checkpoint(job.directory, 1)
+            self.run_daemon_for(2 * HOUR)
+            [run] = self.trashed_runs()
+            self.assertIn(run, self.prepare("undo", "--folder", self.uri(self.cp1)).output)
+            self.prepare("undo", run, "--folder", self.uri(self.cp1))
+            self.run_daemon_for(2 * HOUR)
+            self.assert_intact(later)
+
+    def test_discards_leave_no_growing_trash(self):
+        for in_bucket in False, True:
+            self.reset(in_bucket=in_bucket)
+            job = PluginJob(self, "orders", JOB_A, self.cp1)
+            first = self.complete_with_state_id(job)
+            self.run_daemon_for(2 * HOUR)
+            self.assert_deleted(f"{first}/_metadata")
+            self.assertEqual(self.trashed_runs(), [])
+            for number in 3, 4:
+                self.prepare("gc", "status")  # a command assigns the simulated time to new files
+                self.clock.advance(wall=8 * DAY)
+                job.complete(number)
+                self.run_daemon_for(2 * HOUR)
+                self.assert_deleted(f"{job.directory}/chk-{number - 1}/_metadata")
+                self.assertEqual(len(self.trashed_runs()), 1)
 
     def test_a_checkpoint_after_a_removal_does_not_extend_the_discard(self):
         for finish in self.each_collector():

@@ -1,6 +1,8 @@
 package io.holdfast.flink;
 
+import org.apache.flink.core.fs.FileStatus;
 import org.apache.flink.core.fs.Path;
+import org.apache.flink.runtime.checkpoint.CompletedCheckpoint;
 import org.apache.flink.shaded.jackson2.com.fasterxml.jackson.databind.JsonNode;
 
 import java.io.FileNotFoundException;
@@ -16,11 +18,17 @@ final class DiscardedMetadata {
     private final String directory;
     private final long writtenByMs;
     private final String stateId;
+    /** Distinguishes a checkpoint without state from one with state. -1: unknown. */
+    private final long size;
 
-    /** An older daemon reports no limit, so the checkpoint's own time applies. */
-    DiscardedMetadata(JsonNode entry) {
+    /**
+     * {@code stored} is the checkpoint's object, or null if the checkpoint was read from the file in question. An older daemon reports
+     * no limit, so the checkpoint's own time applies.
+     */
+    DiscardedMetadata(JsonNode entry, CompletedCheckpoint stored) {
         directory = entry.path("pointer").asText("");
-        stateId = entry.path("properties").path(CheckpointCodec.STATE_ID).asText("");
+        stateId = entry.path("properties").path(CheckpointCodec.STATE_ID).asText(stored == null ? "" : StateId.of(stored));
+        size = stored == null ? -1 : stored.getMetadataHandle().getStateSize();
         long completed = entry.path("completed_ms").asLong();
         writtenByMs = entry.path("written_by_ms").asLong(completed != 0 ? completed : entry.path("started_ms").asLong());
     }
@@ -35,7 +43,8 @@ final class DiscardedMetadata {
         }
         Path file = directory.endsWith("/_metadata") ? new Path(directory) : new Path(directory, "_metadata");
         try {
-            return file.getFileSystem().getFileStatus(file).getModificationTime() > writtenByMs || !stateId.isEmpty() && !hasStateId(file);
+            FileStatus status = file.getFileSystem().getFileStatus(file);
+            return status.getModificationTime() > writtenByMs || (stateId.isEmpty() ? status.getLen() != size : !hasStateId(file));
         } catch (FileNotFoundException e) {
             return wasRead;
         } catch (RuntimeException e) {

@@ -31,6 +31,7 @@ import org.apache.flink.runtime.state.filesystem.AbstractFsCheckpointStorageAcce
 import org.apache.flink.runtime.state.filesystem.RelativeFileStateHandle;
 import org.apache.flink.runtime.state.memory.ByteStreamStateHandle;
 import org.apache.flink.runtime.state.memory.NonPersistentMetadataCheckpointStorageLocation;
+import org.apache.flink.shaded.jackson2.com.fasterxml.jackson.databind.node.ObjectNode;
 import org.apache.flink.util.InstantiationUtil;
 import org.junit.jupiter.api.Test;
 import org.junit.jupiter.api.Timeout;
@@ -129,11 +130,26 @@ class CheckpointObjectTest extends Leading {
         List<OperatorState> later = exclusiveStates();
         for (int i = 0; i < own.size(); i++) {
             CompletedCheckpoint checkpoint = snapshot("chk-1", 1, Long.MAX_VALUE, OWNED, own.get(i));
-            DiscardedMetadata metadata = new DiscardedMetadata(CheckpointCodec.entry(checkpoint, new org.apache.flink.core.fs.Path("object")));
-            assertFalse(metadata.mayBeReplaced(true));
+            ObjectNode entry = CheckpointCodec.entry(checkpoint, new org.apache.flink.core.fs.Path("object"));
+            DiscardedMetadata committed = new DiscardedMetadata(entry, null);
+            entry.remove("properties");
+            DiscardedMetadata imported = new DiscardedMetadata(entry, checkpoint);
+            assertFalse(committed.mayBeReplaced(true));
+            assertFalse(imported.mayBeReplaced(false));
+            assertTrue(new DiscardedMetadata(entry, null).mayBeReplaced(true));
             snapshot("chk-1", 1, 5, OWNED, later.get(i));
-            assertTrue(metadata.mayBeReplaced(true));
+            assertTrue(committed.mayBeReplaced(true));
+            assertTrue(imported.mayBeReplaced(false));
         }
+    }
+
+    @Test
+    void discard_without_state_spares_a_checkpoint_with_state() throws Exception {
+        CompletedCheckpoint empty = snapshot("chk-1", 1, Long.MAX_VALUE, OWNED, States.operator(1));
+        DiscardedMetadata metadata = new DiscardedMetadata(CheckpointCodec.entry(empty, new org.apache.flink.core.fs.Path("object")), empty);
+        assertFalse(metadata.mayBeReplaced(false));
+        snapshot("chk-1", 1, 5, OWNED, exclusiveStates().get(0));
+        assertTrue(metadata.mayBeReplaced(false));
     }
 
     // ---------------------------------------------------------------- objects
