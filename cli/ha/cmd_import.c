@@ -217,6 +217,9 @@ static bool note_loans(struct command *c, struct hf_error *why)
             "no note was left in a directory that the jobs reference: %s. Name the new HA "
             "service in each cleanup there%s",
             why->text, t->cli->opt.move ? "" : " before you delete the source");
+    if (has_failed && t->cli->output == HF_CLI_JSON)
+        hf_import_warn(&c->target.import, "a note that protects the jobs' files is missing: %s",
+                       why->text);
     if (t->note[0] != '\0' &&
         hf_pending_notes_record(notes_of(c), t->import.archive.manifest, strrchr(t->note, '/') + 1,
                                 pending, c->lacks_note ? why->text : NULL, &unrecorded) != HF_OK)
@@ -404,10 +407,9 @@ static int import_write(struct command *c, const char *warning)
     fflush(t->cli->out);
     return hf_cli_refuse(
         HF_UNAVAILABLE,
-        "the import is complete, but a note that protects the jobs' files is missing. Keep the "
-        "source's HA metadata, and do not start the cluster there. "
-        "Correct the cause and repeat the import, or name the new HA service in each cleanup and "
-        "add --allow-missing-notes");
+        "the import is complete, but a note that protects the jobs' files is missing. "
+        "Before you start the cluster or delete the source, correct the cause and repeat the "
+        "import, or name the new HA service in each cleanup and add --allow-missing-notes");
 }
 
 /* ------------------------------------------------------------------------- with --from */

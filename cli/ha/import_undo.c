@@ -245,6 +245,8 @@ static void note_source(struct undo *u)
 
 static int report(struct undo *u, const char *result)
 {
+    if (u->unnoted.status != HF_OK && u->target.cli->output == HF_CLI_JSON)
+        hf_import_warn(&u->target.import, "%s", u->unnoted.text);
     const int code = hf_import_target_report(&u->target, result);
 
     fflush(u->target.cli->out);

@@ -311,7 +311,7 @@ static void borrowers_check(struct hf_collect_task *task, const struct hf_gc_tar
     }
 }
 
-/* A discard is permanent. The shared files of an ended job, or in another job's directory, may have been
+/* A discard can be permanent. The shared files of an ended job, or in another job's directory, may have been
  * claimed, so they are left to a sweep and its trash. */
 static enum hf_gc_goal goal_of(const struct hf_collect_task *task)
 {
@@ -495,16 +495,12 @@ static enum hf_status carry_out(struct hf_collect_task *task, const struct hf_gc
 
     task->result.files = done.files;
     task->result.bytes = done.bytes;
+    if (done.large > 0)
+        hf_log_warn("gc.too_large", "job=%s files=%" PRIu64, task->id, done.large);
     if (status == HF_OK && done.needed > 0)
         return hf_error_set(&task->err, HF_CONFLICT,
                             "%" PRIu64 " file(s) were kept because they have become needed",
                             done.needed);
-    if (status == HF_OK && done.large > 0)
-        return hf_error_set(&task->err, HF_CONFLICT,
-                            "%" PRIu64
-                            " file(s) were kept because they are too large for the trash; use "
-                            "`holdfast gc run --delete`",
-                            done.large);
     return status;
 }
 

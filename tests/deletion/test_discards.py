@@ -219,7 +219,7 @@ class Discards(Scenario):
             self.assert_deleted(f"{first}/_metadata")
             self.assertEqual(self.trashed_runs(), [])
             for number in 3, 4:
-                self.prepare("gc", "status")  # a command assigns the simulated time to new files
+                self.storage.snapshot(os.path.dirname(self.storage.root))  # assigns the simulated time to the plans
                 self.clock.advance(wall=8 * DAY)
                 job.complete(number)
                 self.run_daemon_for(2 * HOUR)

@@ -593,7 +593,8 @@ class Notes(Evidence):
         for waiver in (), ("--allow-missing-notes",):
             _, _, deletion = next(self.each_import_without_a_note())
             copy = "import", "--from", "kubernetes", "--to", self.zookeeper.location, "--cluster-id", "green"
-            self.assertEqual(self.attempt(*copy).code, UNAVAILABLE, self.explain(""))
+            repeated = self.attempt(*copy, "-o", "json")
+            self.check(repeated.code == UNAVAILABLE and '"a note that protects' in repeated.output, "the JSON lacks the missing note")
             if not waiver:
                 os.remove(f"{self.cp1}/.holdfast/borrowers")
             self.prepare(*copy, *waiver)

@@ -22,7 +22,7 @@ final class DiscardedMetadata {
     private final long size;
 
     /**
-     * {@code stored} is the checkpoint's object, or null if the checkpoint was read from the file in question. An older daemon reports
+     * {@code stored} is null if the checkpoint was read from the file in question, and has state to lose. An older daemon reports
      * no limit, so the checkpoint's own time applies.
      */
     DiscardedMetadata(JsonNode entry, CompletedCheckpoint stored) {

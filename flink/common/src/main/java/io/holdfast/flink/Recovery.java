@@ -292,7 +292,8 @@ public final class Recovery {
                 CheckpointReader.Loaded read = seen.take(id);
                 CheckpointReader.Loaded loaded = read == null ? job.reader.discarded(entry, seen.listed) : read;
                 CompletedCheckpoint checkpoint = loaded.checkpoint;
-                DiscardedMetadata metadata = new DiscardedMetadata(entry, loaded.isFromMetadata ? null : checkpoint);
+                boolean hasState = checkpoint.getStateSize() > 0 || !checkpoint.getMasterHookStates().isEmpty();
+                DiscardedMetadata metadata = new DiscardedMetadata(entry, loaded.isFromMetadata && hasState ? null : checkpoint);
                 if (metadata.mayBeReplaced(loaded.isFromMetadata)) {
                     LOG.warn("Holdfast: {} is left to the daemon, because its _metadata may not be that of subsumed checkpoint {} of job {}",
                             checkpoint.getExternalPointer(), id, job.job);
