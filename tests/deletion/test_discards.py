@@ -197,12 +197,14 @@ class Discards(Scenario):
         return [path.split("/")[-4] for path in glob.glob(f"{self.cp1}/.holdfast/trash/*/*/chk-*/_metadata")]
 
     def test_a_discard_without_a_state_id_can_be_undone(self):
-        """The clock stands still, so the other cluster's checkpoint has the time of the discarded one."""
+        """The storage's clock is behind, so the other cluster's checkpoint looks older than the discard."""
         for in_bucket in False, True:
             self.reset(in_bucket=in_bucket)
             job = PluginJob(self, "orders", JOB_A, self.cp1)
             job.complete(2, deletes=job.complete(1), reports=False)
             later = self.checkpoint(job.directory, 1)
+            for path in glob.glob(f"{later}/*"):
+                os.utime(path, (self.clock.now() - MINUTE,) * 2)
             self.run_daemon_for(2 * HOUR)
             [run] = self.trashed_runs()
             self.assertIn(run, self.prepare("undo", "--folder", self.uri(self.cp1)).output)
