@@ -34,7 +34,7 @@ struct applying {
     /* The `_metadata` files that the plan has seen, and that the run has not removed: their number
      * by hf_gc_plan_job_key. */
     json_t *metadata_left;
-    /* The plan has a `_metadata` with a time. Those of the daemon's discards have none. */
+    /* The plan has a `_metadata` with a time. */
     bool has_listed_metadata;
     struct hf_gc_batch *batch;
     struct hf_empty_directories directories;

@@ -43,7 +43,6 @@ static enum hf_status find_in_trash(const struct checking *c, const struct hf_gc
     return status == HF_OK ? c->files->ops->stat(c->files, trash, &found, c->err) : status;
 }
 
-/* A discard has no time in the plan. Flink deletes its files too. */
 static enum hf_status add_if_vanished(void *arg, const struct hf_gc_plan_entry *entry)
 {
     const struct checking *c = arg;
@@ -92,13 +91,21 @@ static enum hf_status stop_at_claimable(void *arg, const struct hf_gc_plan_entry
     return HF_EXISTS;
 }
 
+/* Outside a retention, the daemon removes only recorded discards. If it is interrupted, Flink or its next run
+ * removes their `_metadata`. */
+static bool has_only_discards(const struct hf_gc_history *run)
+{
+    return !run->head.is_tree && strstr(run->id, "-auto") != NULL;
+}
+
 enum hf_status hf_missed_claims_check(const struct hf_gc_store *store,
                                       const struct hf_gc_history *run, struct hf_gc_held *held,
                                       struct hf_error *err)
 {
     struct hf_gc_plan_head head;
 
-    if (!run->has_metadata || run->marks.metadata_done || run->marks.metadata_skipped)
+    if (!run->has_metadata || run->marks.metadata_done || run->marks.metadata_skipped ||
+        has_only_discards(run))
         return HF_OK;
     json_auto_t *done = hf_gc_plan_get_mark(store, run->id, "done");
     if ((uint64_t)hf_json_int(done, "files") == run->files)

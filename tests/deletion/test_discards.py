@@ -212,6 +212,22 @@ class Discards(Scenario):
             self.run_daemon_for(2 * HOUR)
             self.assert_intact(later)
 
+    def test_the_trash_of_an_interrupted_discard_is_purged(self):
+        """The daemon was killed before it moved _metadata, which the JobManager has deleted since."""
+        job = PluginJob(self, "orders", JOB_A, self.cp1)
+        shared = job.shared_file()
+        job.complete(1, [shared])
+        self.clock.advance(wall=2 * DAY)
+        job.complete(2)
+        self.run_daemon_until_deleted(shared)
+        for path in glob.glob(f"{self.cp1}/.holdfast/plans/*/*done") + glob.glob(f"{self.cp1}/.holdfast/trash/*/*/chk-1/_metadata"):
+            os.remove(path)
+        [trashed] = glob.glob(f"{self.cp1}/.holdfast/trash/*/*/shared/*")
+        self.storage.snapshot()
+        self.clock.advance(wall=8 * DAY)
+        self.prepare("gc", "purge", "--folder", self.uri(self.cp1))
+        self.assert_deleted(trashed)
+
     def test_discards_leave_no_growing_trash(self):
         for in_bucket in False, True:
             self.reset(in_bucket=in_bucket)
