@@ -63,7 +63,9 @@ def test_routine_operation(holdfast):
 @pytest.mark.parametrize("fault, reason", [("drain", "closed"), ("lost-node", "lost-node"), ("oom-kill", "crash"), ("forced-deletion", None), ("address-reuse", "crash")])
 def test_long_a_failover_needs_no_session_timeout(holdfast, fault, reason):
     with Application(holdfast, fault) as app:
-        survive(app, fault)
+        result = survive(app, fault)
+        if fault == "drain" and holdfast.logs.find(r"event=daemon\.stepped_down", since=result.began):
+            reason = None  # the leading replica was on that node too, so the JobManager may have exited before it could close its session
         assert reasons(app)[0] in ((reason,) if reason else ("closed", "crash"))
 
 
