@@ -74,7 +74,7 @@ class Cluster:
         self.gateway: proxies.Gateway | None = None
         self.flink: Any = None
         self.job = ""
-        self._restarts_left = restarts_left
+        self.restarts_left = restarts_left
         self._jvm_options = jvm_options
 
     def start(self) -> None:
@@ -104,7 +104,7 @@ class Cluster:
                    "jobmanager.bind-host": "0.0.0.0", "rest.bind-address": "0.0.0.0", "taskmanager.bind-host": "0.0.0.0",
                    "execution.checkpointing.interval": "1000 d" if self.setup is Setup.LOST_RESPONSE else "2 s",
                    "state.storage.fs.memory-threshold": "0"}
-        if not self._restarts_left:
+        if not self.restarts_left:
             options["restart-strategy.fixed-delay.attempts"] = "0"
             if self.setup in (Setup.PARTITION, Setup.LOST_RESPONSE):  # as docs/concepts/zookeeper-endpoint.md advises for such jobs
                 options["high-availability.zookeeper.client.tolerate-suspended-connections"] = "false"

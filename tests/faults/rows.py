@@ -103,6 +103,9 @@ def hang(trial: Trial) -> Outcome:
 
 
 def _partition(trial: Trial, incoming: bool) -> Outcome:
+    if trial.cluster.column in ZOOKEEPER_PROTOCOL and trial.cluster.restarts_left:
+        # The verdict compares the restarts of these cells, so they must be cut off in the same phase of a checkpoint.
+        trial.leader.lines.wait_for(flink.COMPLETED, 60, "the next checkpoint", trial.leader.lines.mark(), process=trial.leader)
     trial.begin()
     trial.leader_host.drop(trial.cluster.service.host.address, incoming=incoming, outgoing=not incoming)
     trial.wait_takeover()
