@@ -223,7 +223,8 @@ class Hdfs:
                 self.webhdfs("hdfs/localhost", "PUT", path, operation)
                 continue
             code, answer = http.call(
-                "PUT", f"{self.active().url}/webhdfs/v1{path}?op={operation}&user.name={getpass.getuser()}")
+                "PUT", f"{self.active().url}/webhdfs/v1{path}?op={operation}&user.name={getpass.getuser()}",
+                timeout=120)  # the NameNode initializes WebHDFS during the first request
             if code != 200:
                 raise Failure(f"{operation} {path}: {code} {answer}")
 
