@@ -10,11 +10,12 @@ from tests.lib.bystander import Bystander
 from tests.lib.cable import Cable
 from tests.lib.door import HoldfastAsZooKeeper
 from tests.lib.failover import wait_checkpoints
-from tests.lib.failure import require
+from tests.lib.failure import require, wait_until
 from tests.lib.rig import Parser, Rig, main_guard, reported
 
 SESSION_MS = 24000
 SILENT_S = 17.0  # the client waits for two thirds of its session's time
+IDLE_S = 5.0  # an idle client pings every 8 s, and its session timeout runs from its last ping
 TAKEOVER_LIMIT_MS = 10000  # a session that runs out instead of being ended takes longer
 SILENT = ("jobmanager", "network", "holdfastd")
 
@@ -52,6 +53,7 @@ def arguments():
 
 def fall_silent(rig, leader, who):
     """Says nothing, closes nothing, and goes on as if nothing had happened."""
+    wait_until(lambda: rig.ha.cable.longest_idle_s() < IDLE_S, 60, "a moment at which the silence stays below each client's session timeout")
     rig.say(f"{who} is silent for {SILENT_S:.0f} s; sessions live for {SESSION_MS // 1000}")
     begin, end = {"jobmanager": (leader.pause, leader.resume), "network": (rig.ha.cable.silence, rig.ha.cable.mend),
                   "holdfastd": (rig.ha.process.pause, rig.ha.process.resume)}[who]

@@ -3,6 +3,7 @@ import os
 import socket
 import struct
 import threading
+import time
 from pathlib import Path
 
 _RESET = struct.pack("ii", 1, 0)  # SO_LINGER: closing sends a reset
@@ -28,6 +29,7 @@ class Cable:
         self._to = port
         self._mark = mark
         self._pairs = {}  # the client's port -> both ends
+        self._active_at = {}  # the client's port -> the time of the last traffic
         self._is_cut = False
         self._passes = threading.Event()
         self._passes.set()
@@ -40,6 +42,10 @@ class Cable:
         """The client ports of the open connections."""
         with self._mutex:
             return set(self._pairs)
+
+    def longest_idle_s(self):
+        """The time since the last traffic on the least active open connection."""
+        return max((time.monotonic() - self._active_at[port] for port in self.ports()), default=0)
 
     def cut(self, ports):
         """Resets the connections from these ports, on both sides, and new ones until it is mended; how many those were."""
@@ -75,6 +81,7 @@ class Cable:
                 end.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
             with self._mutex:
                 self._pairs[address[1]] = pair
+                self._active_at[address[1]] = time.monotonic()
             for source, target in (pair, pair[::-1]):
                 threading.Thread(target=self._pass_on, args=(source, target, address[1]), daemon=True).start()
 
@@ -83,6 +90,7 @@ class Cable:
         try:
             while data := self._receive(source):
                 target.sendall(data)
+                self._active_at[port] = time.monotonic()
                 self.marks += (before + data).count(self._mark)
                 before = data[1 - len(self._mark):]
         except OSError:
