@@ -435,6 +435,7 @@ class Bucket(Tests, OnS3, unittest.TestCase):
         self.requests_are_linear(lambda index: self.dir / f"team-{index}")
 
     def requests_are_linear(self, directory_of):
+        self.addCleanup(shutil.rmtree, self.dir)  # otherwise each later search of the bucket reads these 2,002 checkpoints
         plan, made, counts = Counting(), 0, {}
         proxy = FaultProxy(self.server.port, plan)
         self.addCleanup(proxy.stop)
