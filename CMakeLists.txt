@@ -1,7 +1,7 @@
 # Holdfast. Each top-level source directory is one static library. The hf_module lines below are the
 # dependency rule.
 cmake_minimum_required(VERSION 3.25)
-project(holdfast VERSION 0.7.0 LANGUAGES C)
+project(holdfast VERSION 0.8.0 LANGUAGES C)
 
 set(CMAKE_C_STANDARD 11)
 set(CMAKE_C_STANDARD_REQUIRED ON)

@@ -29,7 +29,7 @@ spec:
             seccompProfile: {type: RuntimeDefault}
           containers:
             - name: backup
-              image: holdfast:0.7.0
+              image: holdfast:0.8.0
               command: [holdfast, backup, /backups, --keep, "14"]
               env:
                 - {name: HOLDFAST_ENDPOINT, value: "https://holdfast.holdfast.svc:7070"}

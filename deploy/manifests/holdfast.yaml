@@ -15,9 +15,9 @@ metadata:
   labels:
     app.kubernetes.io/name: holdfast
     app.kubernetes.io/instance: holdfast
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: holdfast-0.7.0
+    helm.sh/chart: holdfast-0.8.0
 spec:
   podSelector:
     matchLabels:
@@ -69,9 +69,9 @@ metadata:
   labels:
     app.kubernetes.io/name: holdfast
     app.kubernetes.io/instance: holdfast
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: holdfast-0.7.0
+    helm.sh/chart: holdfast-0.8.0
 spec:
   maxUnavailable: 1
   selector:
@@ -88,9 +88,9 @@ metadata:
   labels:
     app.kubernetes.io/name: holdfast
     app.kubernetes.io/instance: holdfast
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: holdfast-0.7.0
+    helm.sh/chart: holdfast-0.8.0
 automountServiceAccountToken: false
 ---
 # Source: holdfast/templates/configmap.yaml
@@ -102,9 +102,9 @@ metadata:
   labels:
     app.kubernetes.io/name: holdfast
     app.kubernetes.io/instance: holdfast
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: holdfast-0.7.0
+    helm.sh/chart: holdfast-0.8.0
 data:
   holdfastd.yaml: |
     election: "kubernetes"
@@ -133,9 +133,9 @@ metadata:
   labels:
     app.kubernetes.io/name: holdfast
     app.kubernetes.io/instance: holdfast
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: holdfast-0.7.0
+    helm.sh/chart: holdfast-0.8.0
 rules:
   - apiGroups: [coordination.k8s.io]
     resources: [leases]
@@ -154,9 +154,9 @@ metadata:
   labels:
     app.kubernetes.io/name: holdfast
     app.kubernetes.io/instance: holdfast
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: holdfast-0.7.0
+    helm.sh/chart: holdfast-0.8.0
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role
@@ -175,9 +175,9 @@ metadata:
   labels:
     app.kubernetes.io/name: holdfast
     app.kubernetes.io/instance: holdfast
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: holdfast-0.7.0
+    helm.sh/chart: holdfast-0.8.0
 spec:
   type: ClusterIP
   selector:
@@ -199,9 +199,9 @@ metadata:
   labels:
     app.kubernetes.io/name: holdfast
     app.kubernetes.io/instance: holdfast
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: holdfast-0.7.0
+    helm.sh/chart: holdfast-0.8.0
     app.kubernetes.io/component: replicas
 spec:
   clusterIP: None
@@ -224,9 +224,9 @@ metadata:
   labels:
     app.kubernetes.io/name: holdfast
     app.kubernetes.io/instance: holdfast
-    app.kubernetes.io/version: "0.7.0"
+    app.kubernetes.io/version: "0.8.0"
     app.kubernetes.io/managed-by: Helm
-    helm.sh/chart: holdfast-0.7.0
+    helm.sh/chart: holdfast-0.8.0
 spec:
   replicas: 3
   serviceName: holdfast-replicas
@@ -240,9 +240,9 @@ spec:
       labels:
         app.kubernetes.io/name: holdfast
         app.kubernetes.io/instance: holdfast
-        app.kubernetes.io/version: "0.7.0"
+        app.kubernetes.io/version: "0.8.0"
         app.kubernetes.io/managed-by: Helm
-        helm.sh/chart: holdfast-0.7.0
+        helm.sh/chart: holdfast-0.8.0
       annotations:
         holdfast.io/config: "e03524114675b7d1"
     spec:
@@ -269,7 +269,7 @@ spec:
                     app.kubernetes.io/instance: holdfast
       containers:
         - name: holdfastd
-          image: "holdfast:0.7.0"
+          image: "holdfast:0.8.0"
           imagePullPolicy: IfNotPresent
           args:
             - --config

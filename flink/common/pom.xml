@@ -1,7 +1,7 @@
 <?xml version="1.0" encoding="UTF-8"?>
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
-  <parent><groupId>io.holdfast</groupId><artifactId>holdfast-flink-parent</artifactId><version>0.7.0</version></parent>
+  <parent><groupId>io.holdfast</groupId><artifactId>holdfast-flink-parent</artifactId><version>0.8.0</version></parent>
   <artifactId>holdfast-flink-common</artifactId>
   <properties><flink.version>1.20.5</flink.version></properties>
   <dependencies>

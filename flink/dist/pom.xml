@@ -1,16 +1,16 @@
 <?xml version="1.0" encoding="UTF-8"?>
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
-  <parent><groupId>io.holdfast</groupId><artifactId>holdfast-flink-parent</artifactId><version>0.7.0</version></parent>
+  <parent><groupId>io.holdfast</groupId><artifactId>holdfast-flink-parent</artifactId><version>0.8.0</version></parent>
   <artifactId>holdfast-flink</artifactId>
   <dependencies>
-    <dependency><groupId>io.holdfast</groupId><artifactId>holdfast-flink-common</artifactId><version>0.7.0</version></dependency>
-    <dependency><groupId>io.holdfast</groupId><artifactId>holdfast-flink-v120</artifactId><version>0.7.0</version></dependency>
-    <dependency><groupId>io.holdfast</groupId><artifactId>holdfast-flink-v119</artifactId><version>0.7.0</version></dependency>
-    <dependency><groupId>io.holdfast</groupId><artifactId>holdfast-flink-v118</artifactId><version>0.7.0</version></dependency>
-    <dependency><groupId>io.holdfast</groupId><artifactId>holdfast-flink-v117</artifactId><version>0.7.0</version></dependency>
-    <dependency><groupId>io.holdfast</groupId><artifactId>holdfast-flink-v20</artifactId><version>0.7.0</version></dependency>
-    <dependency><groupId>io.holdfast</groupId><artifactId>holdfast-flink-v23</artifactId><version>0.7.0</version></dependency>
+    <dependency><groupId>io.holdfast</groupId><artifactId>holdfast-flink-common</artifactId><version>0.8.0</version></dependency>
+    <dependency><groupId>io.holdfast</groupId><artifactId>holdfast-flink-v120</artifactId><version>0.8.0</version></dependency>
+    <dependency><groupId>io.holdfast</groupId><artifactId>holdfast-flink-v119</artifactId><version>0.8.0</version></dependency>
+    <dependency><groupId>io.holdfast</groupId><artifactId>holdfast-flink-v118</artifactId><version>0.8.0</version></dependency>
+    <dependency><groupId>io.holdfast</groupId><artifactId>holdfast-flink-v117</artifactId><version>0.8.0</version></dependency>
+    <dependency><groupId>io.holdfast</groupId><artifactId>holdfast-flink-v20</artifactId><version>0.8.0</version></dependency>
+    <dependency><groupId>io.holdfast</groupId><artifactId>holdfast-flink-v23</artifactId><version>0.8.0</version></dependency>
   </dependencies>
   <build>
     <plugins>

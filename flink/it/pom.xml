@@ -3,17 +3,17 @@
      from the jar that is there already, whatever the line. -->
 <project xmlns="http://maven.apache.org/POM/4.0.0">
   <modelVersion>4.0.0</modelVersion>
-  <parent><groupId>io.holdfast</groupId><artifactId>holdfast-flink-parent</artifactId><version>0.7.0</version></parent>
+  <parent><groupId>io.holdfast</groupId><artifactId>holdfast-flink-parent</artifactId><version>0.8.0</version></parent>
   <artifactId>holdfast-flink-it</artifactId>
   <properties>
     <flink.it.version>1.20.5</flink.it.version>
     <!-- The tests are compiled for each line anew: some of Flink's own signatures differ. -->
     <it.out>${project.basedir}/target/${flink.it.version}</it.out>
-    <holdfast.it.jar>${project.basedir}/../target/holdfast-flink-0.7.0.jar</holdfast.it.jar>
+    <holdfast.it.jar>${project.basedir}/../target/holdfast-flink-0.8.0.jar</holdfast.it.jar>
   </properties>
   <dependencies>
     <dependency>
-      <groupId>io.holdfast</groupId><artifactId>holdfast-flink</artifactId><version>0.7.0</version>
+      <groupId>io.holdfast</groupId><artifactId>holdfast-flink</artifactId><version>0.8.0</version>
       <scope>system</scope><systemPath>${holdfast.it.jar}</systemPath>
     </dependency>
     <dependency><groupId>org.apache.flink</groupId><artifactId>flink-runtime</artifactId><version>${flink.it.version}</version></dependency>
