@@ -14,6 +14,7 @@
 #include "cli/common/output.h"
 #include "cli/common/roots.h"
 #include "cli/common/space.h"
+#include "maintenance/sweep/discard_identity.h"
 #include "maintenance/sweep/review.h"
 
 #include <inttypes.h>
@@ -124,10 +125,13 @@ static enum hf_status check_sources(struct hf_gc_cli_plan *p, struct hf_error *e
 {
     if (hf_gc_planning_sum(p->plan.count, HF_GC_DELETE) == 0)
         return HF_OK;
-    const enum hf_status status = load_evidence(p, err);
-    return status == HF_OK
-               ? hf_gc_check_recorded_sources(p->plan.target, &p->evidence.roots.services, err)
-               : status;
+    enum hf_status status = load_evidence(p, err);
+    if (status == HF_OK)
+        status = hf_gc_check_recorded_sources(p->plan.target, &p->evidence.roots.services, err);
+    if (status != HF_OK || !p->cli->opt.delete_)
+        return status;
+    status = hf_gc_discard_check_permanent(p->plan.target, err);
+    return status == HF_OK ? HF_OK : hf_error_wrap(err, status, "omit --delete to use the trash");
 }
 
 /* Prints the plan without storing it, for --dry-run or a missing --apply. */

@@ -526,6 +526,21 @@ static void log_left_out(const struct hf_collect_task *task)
                 left_out);
 }
 
+/* The cause may name another team's files, so only the log has it. */
+static enum hf_status check_permanent(struct hf_collect_task *task,
+                                      const struct hf_gc_target *target)
+{
+    const enum hf_status status = hf_gc_discard_check_permanent(target, &task->err);
+
+    if (status == HF_OK)
+        return HF_OK;
+    hf_log_warn("gc.not_checked", "job=%s cause=%s", task->id, task->err.text);
+    return hf_error_set(&task->err, status,
+                        "not checked: another cluster may use a discarded checkpoint; the daemon's "
+                        "log has the cause (gc.not_checked). Let the daemon write to .holdfast, so "
+                        "that it can use the trash");
+}
+
 /* Makes the plan, writes it down, and carries it out. Nothing is deleted when a checkpoint's
  * _metadata could not be read, since it may name any file. Discards wait when files that they
  * alone share are too young: a checkpoint under way may still name them. */
@@ -551,6 +566,8 @@ static enum hf_status run_stored(struct hf_collect_task *task, struct hf_gc_targ
     bool discards = task->what == HF_COLLECT_DISCARDS;
     if (status == HF_OK && task->result.to_go > 0 && !discards)
         status = hf_gc_check_recorded_sources(target, &task->shared->services, &task->err);
+    if (status == HF_OK && task->result.to_go > 0 && !task->result.trash)
+        status = check_permanent(task, target);
     bool runs =
         status == HF_OK && task->result.to_go > 0 && !(discards && task->result.waiting > 0);
     if (runs)

@@ -1,10 +1,86 @@
 #include "maintenance/sweep/discard_identity.h"
 
 #include "base/mutant.h"
+#include "base/text.h"
 #include "maintenance/sweep/needs.h"
 
 #include <inttypes.h>
 #include <string.h>
+
+enum hf_status hf_gc_discard_find_pointers(const struct hf_gc_target *target, uint64_t id,
+                                           struct hf_gc_pointers *out, struct hf_error *err)
+{
+    struct hf_gc_needs *needs = target->needs;
+    char uri[HF_GC_FILES_PATH_MAX];
+
+    *out = (struct hf_gc_pointers){NULL, NULL};
+    if (needs->stored == NULL)
+        return HF_OK;
+    enum hf_status status = hf_gc_path(uri, err, "%s/chk-%" PRIu64, needs->here.spelled, id);
+    if (status == HF_OK && !needs->has_searched_pointers) {
+        status = hf_stored_roots_search(needs->stored, target->uri, HF_STORED_JOB, err);
+        needs->has_searched_pointers = status == HF_OK;
+    }
+    if (status != HF_OK)
+        return status;
+    out->cluster = hf_stored_roots_pointer(needs->stored, uri);
+    out->unread =
+        hf_text_or(hf_stored_roots_unread(needs->stored),
+                   hf_stored_roots_unfollowed(needs->stored, hf_location_name(target->roots[0])));
+    return HF_OK;
+}
+
+/* A discard without a time is a user's request, which is refused instead of skipped. */
+enum hf_status hf_gc_discard_prepare(const struct hf_gc_target *target, struct hf_gc_limit *limit,
+                                     struct hf_error *err)
+{
+    struct hf_gc_files *files = target->sweep.files;
+    char path[HF_GC_FILES_PATH_MAX];
+    struct hf_gc_pointers pointers;
+    struct hf_gc_entry metadata;
+    struct hf_error why = {0};
+
+    limit->is_anonymous = limit->written_by_ms == 0 && limit->state_id[0] == '\0';
+    if (limit->is_anonymous || limit->state_id[0] != '\0')
+        return HF_OK;
+    enum hf_status status =
+        hf_gc_path(path, &why, "%s/chk-%" PRIu64 "/_metadata", target->roots[0], limit->id);
+    if (status == HF_OK)
+        status = files->ops->stat(files, path, &metadata, &why);
+    if (status != HF_OK)
+        return status == HF_NOT_FOUND ? HF_OK : hf_error_set(err, status, "%s", why.text);
+    if (metadata.modified_ms > limit->written_by_ms)
+        return HF_OK;
+    status = hf_gc_discard_find_pointers(target, limit->id, &pointers, err);
+    limit->is_pointed_to = pointers.cluster != NULL;
+    limit->is_anonymous = !limit->is_pointed_to;
+    return status;
+}
+
+enum hf_status hf_gc_discard_check_permanent(const struct hf_gc_target *target,
+                                             struct hf_error *err)
+{
+    struct hf_gc_needs *needs = target->needs;
+
+    for (size_t i = 0; needs != NULL && i < needs->limit_count; i++) {
+        const struct hf_gc_limit *limit = &needs->limits[i];
+        struct hf_gc_pointers pointers;
+        if (!limit->is_anonymous)
+            continue;
+        const enum hf_status status =
+            hf_gc_discard_find_pointers(target, limit->id, &pointers, err);
+        if (status != HF_OK)
+            return status;
+        if (pointers.cluster != NULL)
+            return hf_error_set(err, HF_CONFLICT,
+                                "cluster %.100s has HA files that point to chk-%" PRIu64
+                                ", and that no named HA service explains. Name its service",
+                                pointers.cluster, limit->id);
+        if (pointers.unread != NULL)
+            return hf_error_set(err, HF_UNAVAILABLE, "%s", pointers.unread);
+    }
+    return HF_OK;
+}
 
 static enum hf_status find_state_id(struct hf_gc_files *files, const char *folder,
                                     struct hf_gc_limit *limit, struct hf_error *err)
@@ -46,7 +122,8 @@ bool hf_gc_discard_spares(const struct hf_gc_needs *needs, uint64_t id, uint64_t
         const struct hf_gc_limit *limit = &needs->limits[i];
         if (limit->id != id)
             continue;
-        if ((limit->written_by_ms == 0 || modified_ms <= limit->written_by_ms) &&
+        if (!limit->is_pointed_to &&
+            (limit->written_by_ms == 0 || modified_ms <= limit->written_by_ms) &&
             (limit->state_id[0] == '\0' || limit->has_state_id))
             return false;
         spares = true;

@@ -5,6 +5,25 @@
 
 #include "maintenance/sweep/target_roots.h"
 
+/* Jobs with the same ID share a directory, and one of them may be on an HA service that was not named. */
+struct hf_gc_pointers {
+    /* A cluster whose HA files point to the checkpoint, and that no source explains. NULL: none. */
+    const char *cluster;
+    /* Why HA files that may point to it were not read. NULL: all were. */
+    const char *unread;
+};
+/* Searches the storage, once for a target. *out is valid until the next search. */
+HF_MUST_USE enum hf_status hf_gc_discard_find_pointers(const struct hf_gc_target *target,
+                                                       uint64_t id, struct hf_gc_pointers *out,
+                                                       struct hf_error *err);
+struct hf_gc_limit;
+/* Call for each accepted discard, before the checkpoints are read. */
+HF_MUST_USE enum hf_status hf_gc_discard_prepare(const struct hf_gc_target *target,
+                                                 struct hf_gc_limit *limit, struct hf_error *err);
+/* Call before a plan is applied without a trash, because no purge will check its checkpoints. HF_CONFLICT:
+ * HA files point to one. HF_UNAVAILABLE: HA files that may do so were not read. */
+HF_MUST_USE enum hf_status hf_gc_discard_check_permanent(const struct hf_gc_target *target,
+                                                         struct hf_error *err);
 /* The callback `identify` of struct hf_gc_review; `arg` is the target. */
 HF_MUST_USE enum hf_status hf_gc_discard_identify(void *arg, const char *folder,
                                                   const struct hf_gc_checkpoint *checkpoint,

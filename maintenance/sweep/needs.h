@@ -11,6 +11,10 @@ struct hf_gc_limit {
     uint64_t written_by_ms;
     char state_id[HF_GC_STATE_ID_SIZE];
     bool has_state_id; /* the `_metadata` in place contains it */
+    /* No state ID shows whose checkpoint this is, so the HA files on the storage count. */
+    bool is_anonymous;
+    /* HA files that no source explains point to the checkpoint, so the discard spares it. */
+    bool is_pointed_to;
 };
 
 struct hf_gc_needs {
@@ -24,6 +28,7 @@ struct hf_gc_needs {
     /* One for each accepted discard. */
     struct hf_gc_limit *limits;
     size_t limit_count;
+    bool has_searched_pointers;
     /* Its root and its cause are copies in `unknown_copy`. */
     struct hf_need unknown;
     struct hf_roots unknown_copy;

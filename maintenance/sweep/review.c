@@ -236,6 +236,11 @@ static bool search_storage(const struct hf_gc_target *target, size_t root, bool 
 
     if (needs->searched == HF_GC_NOT_SEARCHED && target->sweep.settings.state != HF_GC_RUNNING)
         hf_stored_roots_expect(needs->stored, target->uri, needs->own_sum);
+    /* The search for claims is valid only after the job's own checkpoints were read. */
+    if (needs->searched == HF_GC_NOT_SEARCHED && needs->has_searched_pointers) {
+        hf_stored_roots_repeat(needs->stored);
+        needs->has_searched_pointers = false;
+    }
     if (err->status == HF_OK &&
         needs->searched < (is_wide ? HF_GC_SEARCHED_WIDELY : HF_GC_SEARCHED_NEIGHBOURS)) {
         needs->searched = is_wide ? HF_GC_SEARCHED_WIDELY : HF_GC_SEARCHED_NEIGHBOURS;

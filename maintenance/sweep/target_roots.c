@@ -4,6 +4,7 @@
 #include "base/mutant.h"
 #include "base/text.h"
 #include "base/uri.h"
+#include "maintenance/sweep/discard_identity.h"
 #include "maintenance/sweep/needs.h"
 
 #include <inttypes.h>
@@ -133,7 +134,8 @@ enum hf_status hf_gc_target_add_discard(struct hf_gc_target *target, struct hf_g
     struct hf_gc_limit *limit = &limits[needs->limit_count++];
     *limit = (struct hf_gc_limit){.id = id, .written_by_ms = discard->written_by_ms};
     hf_text_copy(limit->state_id, sizeof limit->state_id, hf_text_or(discard->state_id, ""));
-    return ids_add(&target->discards, &target->discard_count, id, err);
+    status = hf_gc_discard_prepare(target, limit, err);
+    return status == HF_OK ? ids_add(&target->discards, &target->discard_count, id, err) : status;
 }
 
 /* ---------------------------------------------------------------------------- roots */

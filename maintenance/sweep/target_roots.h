@@ -28,7 +28,8 @@ struct hf_gc_discard {
      * completion. A later _metadata is another checkpoint with the same number: the sweep keeps it
      * and every later file in that directory, so nothing is left to do for the discard. 0: any. */
     uint64_t written_by_ms;
-    /* A random name that its _metadata contains. Any other _metadata is kept too. NULL or "": none. */
+    /* A random name that its _metadata contains. Any other _metadata is kept too. NULL or "": none, so
+     * a checkpoint is also kept if HA files that no source explains point to it. */
     const char *state_id;
     /* Set by hf_gc_target_fill. With HELD, `need` says why, and is valid as long as target->needs. */
     enum hf_gc_discard_result result;

@@ -2,6 +2,7 @@
 
 #include "base/memory.h"
 #include "base/text.h"
+#include "maintenance/sweep/discard_identity.h"
 #include "maintenance/sweep/needs.h"
 
 #include <inttypes.h>
@@ -10,36 +11,24 @@ struct discarding {
     struct hf_gc_target *target;
     /* Of the newest listed checkpoint. */
     uint64_t operators;
-    bool has_searched;
 };
 
-/* Jobs with the same ID share the directory, and one of them may be on an HA service that was not
- * named. */
-static enum hf_status check_unexplained(struct discarding *d, const char *uri, struct hf_error *err)
+static enum hf_status check_unexplained(const struct discarding *d, uint64_t id, const char *uri,
+                                        struct hf_error *err)
 {
-    const struct hf_gc_target *target = d->target;
-    struct hf_stored_roots *stored = target->needs->stored;
+    struct hf_gc_pointers pointers;
+    const enum hf_status status = hf_gc_discard_find_pointers(d->target, id, &pointers, err);
 
-    if (stored == NULL)
-        return HF_OK;
-    if (!d->has_searched) {
-        d->has_searched = true;
-        const enum hf_status status =
-            hf_stored_roots_search(stored, target->uri, HF_STORED_JOB, err);
-        if (status != HF_OK)
-            return status;
-    }
-    const char *cluster = hf_stored_roots_pointer(stored, uri);
-    if (cluster != NULL)
+    if (status != HF_OK)
+        return status;
+    if (pointers.cluster != NULL)
         return hf_error_set(
             err, HF_CONFLICT,
             "cluster %.100s has HA files that point to %.250s, and that no named HA "
             "service explains. Name its service, or omit --unlisted",
-            cluster, uri);
-    const char *unread =
-        hf_text_or(hf_stored_roots_unread(stored),
-                   hf_stored_roots_unfollowed(stored, hf_location_name(target->roots[0])));
-    return unread == NULL ? HF_OK : hf_error_set(err, HF_UNAVAILABLE, "%s", unread);
+            pointers.cluster, uri);
+    return pointers.unread == NULL ? HF_OK
+                                   : hf_error_set(err, HF_UNAVAILABLE, "%s", pointers.unread);
 }
 
 static enum hf_status add_operator(void *sum, const struct hf_metadata_operator *op)
@@ -91,7 +80,7 @@ static enum hf_status check_operators(const struct discarding *d, uint64_t id, c
                         uri);
 }
 
-static enum hf_status discard(struct discarding *d, const struct hf_gc_checkpoint *one,
+static enum hf_status discard(const struct discarding *d, const struct hf_gc_checkpoint *one,
                               struct hf_error *err)
 {
     const struct hf_gc_settings *s = &d->target->sweep.settings;
@@ -106,7 +95,7 @@ static enum hf_status discard(struct discarding *d, const struct hf_gc_checkpoin
         status = hf_gc_target_add_discard(d->target, &order, err);
     if (status != HF_OK || order.result != HF_GC_DISCARD_ACCEPTED)
         return status;
-    status = check_unexplained(d, uri, err);
+    status = check_unexplained(d, one->id, uri, err);
     return status == HF_OK ? check_operators(d, one->id, uri, err) : status;
 }
 
@@ -131,9 +120,6 @@ enum hf_status hf_gc_discard_unlisted(struct hf_gc_target *target, struct hf_err
         status = hf_gc_checkpoints_list(sweep->files, target->roots[0], NULL, &there, err);
     for (size_t i = 0; status == HF_OK && i < there.count; i++)
         status = discard(&d, &there.list[i], err);
-    /* The search for claims is valid only after the job's own checkpoints were read. */
-    if (d.has_searched)
-        hf_stored_roots_repeat(target->needs->stored);
     hf_free(there.list);
     return status;
 }

@@ -11,6 +11,7 @@ from tests.deletion.daemon import cluster_path
 from tests.deletion.ha_store import Pointer
 from tests.deletion.scenario import FIXED_ID, JOB_A, JOB_B, PluginJob, Scenario
 from tests.lib.failure import require, wait_until
+from tests.lib.fake_s3 import ACCESS_DENIED
 
 
 class StaleDiscards(Scenario):
@@ -211,6 +212,48 @@ class Discards(Scenario):
             self.prepare("undo", run, "--folder", self.uri(self.cp1))
             self.run_daemon_for(2 * HOUR)
             self.assert_intact(later)
+
+    def deny_writes(self):
+        self.sandbox.bucket.server.before_request = lambda request: ACCESS_DENIED if request.method == "PUT" else None
+
+    def replace_unnoticed(self):
+        """A cluster on an unnamed ZooKeeper reuses the discarded path, and the storage's clock is behind."""
+        job = PluginJob(self, "orders", JOB_A, self.cp1)
+        job.complete(2, deletes=job.complete(1), reports=False)
+        later = self.checkpoint(job.directory, 1, [self.state_file(f"{job.directory}/shared", age=DAY)])
+        for path in glob.glob(f"{later}/*"):
+            os.utime(path, (self.clock.now() - MINUTE,) * 2)
+        self.store_job(self.zookeeper, "billing", JOB_A, later)
+        return later
+
+    def test_a_discard_without_a_state_id_spares_a_checkpoint_that_ha_files_point_to(self):
+        for in_bucket in False, True:
+            for finish in self.each_collector(in_bucket):
+                later = self.replace_unnoticed()
+                finish()
+                self.assert_intact(later)
+
+    def test_a_daemon_that_may_not_write_spares_a_checkpoint_that_ha_files_point_to(self):
+        self.reset(in_bucket=True)
+        later = self.replace_unnoticed()
+        self.deny_writes()
+        self.run_daemon_for(2 * HOUR)
+        self.assert_intact(later)
+
+    def test_a_permanent_discard_without_a_state_id_waits_for_unreadable_ha_files(self):
+        self.reset(in_bucket=True)
+        later = self.replace_unnoticed()
+        corrupt = list(self.storage.snapshot(f"{self.storage.ha_directory}/billing"))
+        for path in corrupt:
+            self.storage.write(path, b"")
+        self.assertEqual(self.attempt("gc", "run", "orders", JOB_A, "--delete").code, 8, self.explain("the run was not refused"))
+        self.deny_writes()
+        self.run_daemon_for(2 * HOUR)
+        self.assert_intact(later)
+        self.assertEqual(self.daemon.get("/v1/gc")["failing"], 1)
+        for path in corrupt:
+            os.remove(path)
+        self.run_daemon_until_deleted(f"{later}/_metadata")
 
     def test_the_trash_of_an_interrupted_discard_is_purged(self):
         """The daemon was killed before it moved _metadata, which the JobManager has deleted since."""

@@ -1,5 +1,6 @@
 """Evidence on the storage keeps files, whichever HA sources a command names."""
 import glob
+import itertools
 import json
 import os
 import re
@@ -708,6 +709,23 @@ class UnexplainedHaFiles(Evidence):
                 self.assertEqual(self.attempt("gc", "purge", run, *sources).code, 5, self.explain(""))
             self.prepare("undo", run)
             self.assert_intact(stopped)
+
+    def test_delete_does_not_bypass_the_checks_of_a_purge(self):
+        for in_bucket, is_corrupt, has_namesake in itertools.product((False, True), repeat=3):
+            self.reset(in_bucket=in_bucket)
+            self.store_job(self.zookeeper, "billing", JOB_A, stopped := self.checkpoint(f"{self.cp1}/{JOB_A}", 1))
+            if is_corrupt:
+                for path in self.storage.snapshot(self.storage.ha_directory):
+                    self.storage.write(path, b"")
+            self.clock.advance(wall=2 * DAY)
+            if has_namesake:
+                PluginJob(self, "orders", JOB_A, self.cp1).complete(2)
+            delete = "checkpoints", "delete", self.uri(stopped), *["--ended"] * (not has_namesake), "--delete"
+            for options in ("--dry-run",), ():
+                result = self.attempt(*delete, *options)
+                self.assert_intact(stopped)
+                self.check(result.code == (UNAVAILABLE if is_corrupt else CONFLICT) and "omit --delete" in result.output, "no remedy is shown")
+            self.prepare(*delete[:-1])
 
     def test_a_corrupt_leftover_of_a_listed_cluster_does_not_stop_a_retention(self):
         self.store_job(self.zookeeper, "billing", JOB_A, self.checkpoint(f"{self.cp1}/{JOB_A}", 1))
