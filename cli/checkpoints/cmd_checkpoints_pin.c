@@ -47,7 +47,7 @@ static int change_pin(struct hf_cli *cli, struct hf_cli_checkpoint *c, bool set)
         status = (set ? hf_pin_set : hf_pin_remove)(store, path, c->id, &err);
     if (status != HF_OK)
         return hf_cli_end(status, &err);
-    if (outcome == HF_PIN_UNCERTAIN)
+    if (outcome == HF_PIN_UNCERTAIN || (set && !hf_cli_pin_precedes_discards(cli, c)))
         return hf_cli_refuse(HF_UNAVAILABLE,
                              "the pin of chk-%" PRIu64
                              " is set, but may not protect it. Correct the "

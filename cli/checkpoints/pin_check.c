@@ -7,6 +7,7 @@
 #include "cli/common/client.h"
 #include "cli/common/ha_sources.h"
 #include "cli/common/output.h"
+#include "cli/common/roots.h"
 #include "gc/sweep/checkpoints.h"
 #include "maintenance/copy/copy.h"
 #include "maintenance/roots/borrower_notes.h"
@@ -441,4 +442,33 @@ enum hf_status hf_cli_pin_check(struct hf_cli *cli, const struct hf_cli_checkpoi
     hf_copy_release(&k.source);
     hf_gc_evidence_release(&k.evidence);
     return status;
+}
+
+bool hf_cli_pin_precedes_discards(struct hf_cli *cli, const struct hf_cli_checkpoint *c)
+{
+    char metadata[HF_GC_FILES_PATH_MAX];
+    json_auto_t *status = NULL;
+    struct hf_gc_entry entry;
+    struct hf_error why = {0};
+
+    if (!hf_uri_is_remote(c->uri) || !hf_cli_daemon_is_source(cli))
+        return true;
+    if (hf_cli_get(cli, "/v1/gc", &status, &why) != HF_OK) {
+        hf_cli_warn("not checked: whether the daemon is deleting the checkpoint: %s", why.text);
+        return false;
+    }
+    const json_t *task = json_object_get(status, "now");
+    if (strcmp(hf_json_text(task, "what"), "discards") == 0 &&
+        strcmp(hf_json_text(task, "job"), c->job) == 0) {
+        hf_cli_warn(
+            "the daemon is deleting checkpoints of this job, and may not have seen the "
+            "pin. Wait until `holdfast gc status` shows no task for the job");
+        return false;
+    }
+    /* A discard may have finished just before the request. */
+    if (hf_gc_path(metadata, &why, "%s/_metadata", c->folder) == HF_OK &&
+        c->files->ops->stat(c->files, metadata, &entry, &why) == HF_OK)
+        return true;
+    hf_cli_warn("the daemon may have deleted the checkpoint: %s", why.text);
+    return false;
 }

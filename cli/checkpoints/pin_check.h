@@ -18,5 +18,8 @@ enum hf_pin_outcome {
  * delete the checkpoint or one of its files. HF_CORRUPT: it is not restorable. */
 HF_MUST_USE enum hf_status hf_cli_pin_check(struct hf_cli *cli, const struct hf_cli_checkpoint *c,
                                             enum hf_pin_outcome *out_outcome, struct hf_error *err);
+/* Call after the pin was set. A daemon that may not write to a bucket cannot announce its discards there
+ * (pins.h), so its API has to show them. Prints a warning, and returns false if the pin may be too late. */
+bool hf_cli_pin_precedes_discards(struct hf_cli *cli, const struct hf_cli_checkpoint *c);
 
 #endif

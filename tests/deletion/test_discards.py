@@ -478,3 +478,27 @@ class Discards(Scenario):
         require(pins, self.explain("the run did not read the pins"))
         if pins[0].code == 0:
             self.assert_intact(subsumed)
+
+    def test_pin_during_a_discard_that_the_daemon_may_not_announce(self):
+        self.reset(in_bucket=True)
+        job = PluginJob(self, "orders", JOB_A, self.cp1)
+        subsumed = job.complete(1)
+        job.complete(2)
+        job.cancel()
+        server, pins, denied = self.sandbox.bucket.server, [], []
+
+        def deny(request):
+            if request.method == "PUT":
+                denied.append(request)
+                return ACCESS_DENIED
+            return None
+
+        def pin(request):
+            if len(denied) > 1 and "/pins" in request.path + request.query.get("prefix", ""):
+                server.before_request = server.after_request = None
+                pins.append(self.attempt("checkpoints", "pin", self.uri(subsumed), "--ended", user="bob"))
+
+        server.before_request, server.after_request = deny, pin
+        self.run_daemon_for(2 * HOUR)
+        require(pins and not os.path.exists(f"{subsumed}/_metadata"), self.explain("the pin did not race with the discard"))
+        self.assertEqual(pins[0].code, 8, self.explain("the pin was reported as effective"))
