@@ -70,7 +70,8 @@ struct hf_gc_files_ops {
 
     /* Lists a folder. deep false: its own entries. deep true: all files below it, and the
      * folders without any entry, the folder itself (path "") included. The order is open,
-     * and what comes or goes meanwhile may be missed. HF_NOT_FOUND: no such folder. */
+     * and what comes or goes meanwhile may be missed. A listing that is not deep reports a
+     * chk-N that has just been deleted, with the time 0. HF_NOT_FOUND: no such folder. */
     enum hf_status (*list)(struct hf_gc_files *files, const char *folder, bool deep,
                            hf_gc_visit visit, void *arg, struct hf_error *err);
 

@@ -6,6 +6,7 @@
 
 #include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 /* ---------------------------------------------------------------------------- the set */
@@ -174,31 +175,68 @@ static enum hf_status checkpoint_look(struct hf_gc_files *files, const char *roo
     return status == HF_NOT_FOUND ? HF_OK : status;
 }
 
-enum hf_status hf_gc_checkpoints_list(struct hf_gc_files *files, const char *root,
-                                      struct hf_gc_found *found, struct hf_gc_checkpoints *out,
-                                      struct hf_error *err)
+static int compare_ids(const void *a, const void *b)
 {
-    struct listing listing = {out, found};
+    const uint64_t one = ((const struct hf_gc_checkpoint *)a)->id;
+    const uint64_t other = ((const struct hf_gc_checkpoint *)b)->id;
+
+    return (one > other) - (one < other);
+}
+
+/* Flink deletes a checkpoint only after it has completed a higher one. In ascending order, a listing
+ * therefore misses a running job's checkpoint only if the job has created a directory since, which the
+ * next listing shows. *out_incomplete identifies the directories without `_metadata`, except the direct
+ * successor of a checkpoint that was found. */
+static enum hf_status list_directories(struct hf_gc_files *files, const char *root,
+                                       struct hf_gc_checkpoints *out, uint64_t *out_incomplete,
+                                       struct hf_error *err)
+{
+    struct listing listing = {out, NULL};
     size_t kept = 0;
 
-    out->count = 0;
-    if (files->ops->list_within != NULL) {
-        if (found != NULL)
-            hf_buf_clear(&found->inside);
-        return files->ops->list_within(files, root, "chk-", found != NULL ? NULL : "_metadata",
-                                       on_within, &listing, err);
-    }
     enum hf_status status = files->ops->list(files, root, false, on_chk, &listing, err);
     if (status == HF_NOT_FOUND)
         return HF_OK;
+    if (out->count > 1)
+        qsort(out->list, out->count, sizeof *out->list, compare_ids);
     for (size_t i = 0; status == HF_OK && i < out->count; i++) {
+        const uint64_t id = out->list[i].id;
         bool is_complete = false;
         status = checkpoint_look(files, root, &out->list[i], &is_complete, err);
         if (is_complete)
             out->list[kept++] = out->list[i];
+        else if (kept == 0 || out->list[kept - 1].id + 1 != id)
+            *out_incomplete += hf_gc_ref_of((struct hf_bytes){(const uint8_t *)&id, sizeof id}).low;
     }
     out->count = kept;
     return status;
+}
+
+/* A bucket lists its keys in order, so a later page has the checkpoint that replaces an earlier one. Only
+ * an ID with one more digit sorts earlier, which does not happen in two consecutive listings. */
+static enum hf_status list_checkpoints(struct hf_gc_files *files, const char *root,
+                                       struct hf_gc_found *found, struct hf_gc_checkpoints *out,
+                                       uint64_t *out_incomplete, struct hf_error *err)
+{
+    struct listing listing = {out, found};
+
+    out->count = 0;
+    *out_incomplete = 0;
+    if (files->ops->list_within == NULL)
+        return list_directories(files, root, out, out_incomplete, err);
+    if (found != NULL)
+        hf_buf_clear(&found->inside);
+    return files->ops->list_within(files, root, "chk-", found != NULL ? NULL : "_metadata",
+                                   on_within, &listing, err);
+}
+
+enum hf_status hf_gc_checkpoints_list(struct hf_gc_files *files, const char *root,
+                                      struct hf_gc_found *found, struct hf_gc_checkpoints *out,
+                                      struct hf_error *err)
+{
+    uint64_t incomplete;
+
+    return list_checkpoints(files, root, found, out, &incomplete, err);
 }
 
 /* ---------------------------------------------------------------------------- reading */
@@ -281,12 +319,15 @@ enum hf_status hf_gc_reading_go_on(struct hf_gc_reading *reading, struct hf_gc_f
                                    void *arg, struct hf_error *err)
 {
     struct hf_gc_checkpoints there = {0};
+    uint64_t incomplete;
     bool gone = false;
 
-    enum hf_status status = hf_gc_checkpoints_list(files, root, found, &there, err);
+    enum hf_status status = list_checkpoints(files, root, found, &there, &incomplete, err);
+    const bool is_unchanged = reading->is_whole && all_are_in(&there, &reading->read) &&
+                              (incomplete == 0 || incomplete == reading->incomplete);
     reading->is_done =
-        status == HF_OK && ((reading->is_whole && all_are_in(&there, &reading->read)) ||
-                            (HF_MUTANT(gc_reads_once) && reading->read.count > 0));
+        status == HF_OK && (is_unchanged || (HF_MUTANT(gc_reads_once) && reading->read.count > 0));
+    reading->incomplete = incomplete;
     if (status == HF_OK && !reading->is_done)
         status = hf_gc_checkpoints_read(root, &there, &reading->read, read, arg, &gone, err);
     reading->is_whole = !gone;

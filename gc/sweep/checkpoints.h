@@ -107,14 +107,14 @@ HF_MUST_USE enum hf_status hf_gc_checkpoints_read(const char *root,
                                                   struct hf_gc_checkpoints *done,
                                                   hf_gc_read_one read, void *arg, bool *out_gone,
                                                   struct hf_error *err);
-/* How far the reading of one job's folder has come, while checkpoints come and go. It is done
- * when a listing whose checkpoints were all read is followed by one without anything new. One
- * listing alone is not enough: made while a checkpoint is replaced, it may show neither the
- * old one nor the new one. All zeros at first. */
+/* The progress of reading one job's directory, initially zero. A listing during the replacement of a
+ * checkpoint can show neither the old nor the new one. The reading is therefore done only when all
+ * checkpoints of a listing were read, and the next listing has no new checkpoint and no sign of a missed one. */
 struct hf_gc_reading {
     struct hf_gc_checkpoints read;
     bool is_whole; /* all that the last listing showed was read */
     bool is_done;
+    uint64_t incomplete; /* private: the directories without `_metadata` in the last listing */
 };
 void hf_gc_reading_release(struct hf_gc_reading *reading);
 /* Lists once and reads what is new; found: see hf_gc_checkpoints_list. Look at `is_done`

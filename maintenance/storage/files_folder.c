@@ -14,6 +14,7 @@
 #include "base/bytes.h"
 #include "base/memory.h"
 #include "base/uri.h"
+#include "gc/paths.h"
 #include "loop/background.h"
 #include "loop/clock.h"
 #include "maintenance/storage/access.h"
@@ -92,14 +93,20 @@ static enum hf_status walk_visit(struct walk *walk, const struct stat *st)
 
 static enum hf_status walk_folder(struct walk *walk, int folder, int depth);
 
-/* Tells the visitor of one entry, or goes into it when it is a folder and the listing is deep.
- * `name` is the last segment of walk->path. An entry that went away meanwhile is skipped. */
+/* Visits the entry at walk->path, whose last segment is `name`, or enters it in a deep listing. An entry that
+ * was deleted meanwhile is skipped, except for a chk-N, which shows that a job has replaced a checkpoint. */
 static enum hf_status walk_entry(struct walk *walk, int folder, const char *name, int depth)
 {
     struct stat st;
+    uint64_t id;
 
-    if (fstatat(folder, name, &st, AT_SYMLINK_NOFOLLOW) != 0)
-        return errno == ENOENT ? HF_OK : hf_safe_errno(walk->err, walk->path);
+    if (fstatat(folder, name, &st, AT_SYMLINK_NOFOLLOW) != 0) {
+        if (errno != ENOENT)
+            return hf_safe_errno(walk->err, walk->path);
+        if (walk->deep || !hf_gc_chk_parse(HF_BYTES_OF_STRING(name), &id))
+            return HF_OK;
+        st = (struct stat){.st_mode = S_IFDIR};
+    }
     if (!walk->deep || !S_ISDIR(st.st_mode))
         return walk_visit(walk, &st);
     int below = openat(folder, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC);

@@ -2,12 +2,15 @@
  * meanwhile is in it or not. */
 #include "world.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 struct fake {
     struct hf_gc_files files;
     struct world *world;
+    unsigned
+        stalls_left; /* in this sweep, because a world has room for a limited number of checkpoints */
 };
 
 struct hf_gc_stream {
@@ -29,16 +32,15 @@ static void go_on(struct world *w, unsigned most)
         world_steps(w, most);
 }
 
-/* What the sweep without a list asks of the world: a complete checkpoint stays for longer than two listings. */
-static void slowly(struct world *w, unsigned listing)
+/* A step in the search for checkpoints is mostly quick, but can take as long as several checkpoints. */
+static void stall(struct hf_gc_files *files)
 {
-    uint64_t before = w->completions;
+    struct fake *fake = (struct fake *)files;
 
-    if (w->completed_in + 2 > listing && w->completed_in != 0)
+    if (fake->stalls_left == 0 || !world_chance(fake->world, 3))
         return;
-    go_on(w, 1);
-    if (w->completions != before)
-        w->completed_in = listing;
+    fake->stalls_left--;
+    world_steps(fake->world, 12);
 }
 
 static bool told_before(char (*told)[64], size_t count, const char *name)
@@ -61,7 +63,6 @@ static enum hf_status fake_list(struct hf_gc_files *files, const char *folder, b
     size_t told_count = 0;
     bool found = false;
     enum hf_status status = HF_OK;
-    unsigned listing = deep ? w->listings : ++w->listings;
 
     for (size_t i = 0; i < count; i++)
         memcpy(paths[i], w->files[i].path, sizeof paths[i]);
@@ -72,16 +73,18 @@ static enum hf_status fake_list(struct hf_gc_files *files, const char *folder, b
         if (deep)
             go_on(w, 2);
         else
-            slowly(w, listing);
+            stall(files);
         const struct file *file = world_find(w, paths[i]);
-        if (file == NULL)
-            continue;
         char *below = paths[i] + size + 1;
         char *slash = strchr(below, '/');
-        struct hf_gc_entry entry = {below, HF_GC_FILE, file->size, file->modified_ms, false};
-        if (!deep && slash != NULL) {
+        const bool is_directory = !deep && slash != NULL;
+        if (file == NULL && !is_directory)
+            continue;
+        struct hf_gc_entry entry = {below, HF_GC_DIRECTORY, 0, 0, false};
+        if (!is_directory) {
+            entry = (struct hf_gc_entry){below, HF_GC_FILE, file->size, file->modified_ms, false};
+        } else {
             *slash = '\0';
-            entry.kind = HF_GC_DIRECTORY;
             if (told_before(told, told_count, below))
                 continue;
             strncpy(told[told_count++], below, sizeof told[0] - 1);
@@ -94,34 +97,43 @@ static enum hf_status fake_list(struct hf_gc_files *files, const char *folder, b
     return found ? status : hf_error_set(err, HF_NOT_FOUND, "no %s", folder);
 }
 
-/* As a bucket does it: all names that begin with a prefix, of which those called `name` are told. */
+/* The file with the lowest path that has this prefix and follows `after`. NULL: none. */
+static const struct file *next_file(const struct world *w, const char *prefix, const char *after)
+{
+    const struct file *next = NULL;
+
+    for (size_t i = 0; i < w->file_count; i++) {
+        const struct file *file = &w->files[i];
+        if (strncmp(file->path, prefix, strlen(prefix)) == 0 && strcmp(file->path, after) > 0 &&
+            (next == NULL || strcmp(file->path, next->path) < 0))
+            next = file;
+    }
+    return next;
+}
+
+/* A bucket lists its keys in order, and each page shows the keys of that moment. Here a page has one key. */
 static enum hf_status fake_list_within(struct hf_gc_files *files, const char *folder,
                                        const char *prefix, const char *name, hf_gc_visit visit,
                                        void *arg, struct hf_error *err)
 {
     struct world *w = world_of(files);
-    size_t size = strlen(folder) + 1;
-    size_t count = w->file_count;
-    char(*paths)[128] = malloc((count + 1) * sizeof *paths);
     enum hf_status status = HF_OK;
-    unsigned listing = ++w->listings;
+    char start[128];
+    char path[128] = "";
 
     (void)err;
-    for (size_t i = 0; i < count; i++)
-        memcpy(paths[i], w->files[i].path, sizeof paths[i]);
-    for (size_t i = 0; i < count && status == HF_OK; i++) {
-        if (strncmp(paths[i], folder, size - 1) != 0 || paths[i][size - 1] != '/' ||
-            strncmp(paths[i] + size, prefix, strlen(prefix)) != 0)
-            continue;
-        slowly(w, listing);
-        const struct file *file = world_find(w, paths[i]);
-        if (file == NULL || (name != NULL && strcmp(strrchr(paths[i], '/') + 1, name) != 0))
-            continue;
-        struct hf_gc_entry entry = {paths[i] + size, HF_GC_FILE, file->size, file->modified_ms,
-                                    false};
-        status = visit(arg, &entry);
+    snprintf(start, sizeof start, "%s/%s", folder, prefix);
+    while (status == HF_OK) {
+        stall(files);
+        const struct file *file = next_file(w, start, path);
+        if (file == NULL)
+            break;
+        memcpy(path, file->path, sizeof path);
+        const struct hf_gc_entry entry = {path + strlen(folder) + 1, HF_GC_FILE, file->size,
+                                          file->modified_ms, false};
+        if (name == NULL || strcmp(strrchr(path, '/') + 1, name) == 0)
+            status = visit(arg, &entry);
     }
-    free(paths);
     return status;
 }
 
@@ -130,7 +142,7 @@ static enum hf_status fake_stat(struct hf_gc_files *files, const char *path,
 {
     struct world *w = world_of(files);
 
-    slowly(w, w->listings); /* for `_metadata`: the listing is not over before */
+    stall(files);
     const struct file *file = world_find(w, path);
     if (file == NULL)
         return hf_error_set(err, HF_NOT_FOUND, "no %s", path);
@@ -194,9 +206,10 @@ static const struct hf_gc_files_ops flat_ops = {
 
 struct hf_gc_files *world_files(struct world *w, bool flat)
 {
-    static struct fake fake = {{&ops}, NULL};
+    static struct fake fake = {{&ops}, NULL, 0};
 
     fake.files.ops = flat ? &flat_ops : &ops;
     fake.world = w;
+    fake.stalls_left = 8;
     return &fake.files;
 }

@@ -76,12 +76,12 @@ static bool is_metadata(const char *path)
 static bool carry_out(struct run *run)
 {
     struct world *w = run->world;
-    bool dies = world_chance(w, 10);
-    size_t passes = HF_MUTANT(gc_metadata_first) ? 1 : 2;
+    bool dies = world_chance(w, run->discards ? 60 : 10);
 
-    for (size_t i = 0; i < run->doomed_count * passes; i++) {
+    for (size_t i = 0; i < run->doomed_count * 2; i++) {
         const char *path = run->doomed[i % run->doomed_count];
-        if (passes == 2 && is_metadata(path) != (i >= run->doomed_count))
+        const bool is_first_pass = i < run->doomed_count;
+        if (is_metadata(path) != (is_first_pass == HF_MUTANT(gc_metadata_first)))
             continue;
         world_steps(w, 2);
         if (dies && world_chance(w, 10))

@@ -414,7 +414,6 @@ static void complete(struct world *w)
         failover(w);
         return;
     }
-    w->completions++;
     c->listed = true;
     w->completed_ms = w->now_ms;
     for (size_t i = 0; i < w->live_count; i++) {

@@ -62,10 +62,7 @@ struct world {
     uint64_t next_id;
     uint64_t restarted_ms;
     uint64_t completed_ms;
-    uint64_t completions;
     uint64_t famine_until_ms; /* no checkpoint is completed before */
-    unsigned listings;        /* of folders, and */
-    unsigned completed_in;    /* in which of them a checkpoint was completed */
     size_t retained;
     bool pending;
     struct checkpoint now; /* under way */
