@@ -38,8 +38,8 @@ static bool features_start(struct hf_daemon *d)
                                 hf_zookeeper_port_identity(d->door));
     d->admission_scans = hf_admission_scans_new(&d->loop, d->runner, d->config, d->scanner);
     d->collector = hf_collector_new(&d->loop, d->runner, &d->service, d->roots.lister);
-    d->surveyor =
-        hf_surveyor_new(&d->loop, d->runner, &d->service, d->collector, &d->store.made_ms);
+    d->surveyor = hf_surveyor_new(&d->loop, d->runner, &d->service, d->collector, &d->store.id,
+                                  &d->store.made_ms);
     d->checker = hf_checker_new(d->runner, &d->service, d->alerts, d->observer, d->scanner);
     d->searches = hf_searches_new(d->runner, &d->service);
     return d->searches != NULL && d->scanner != NULL && d->admission_scans != NULL &&

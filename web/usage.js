@@ -21,7 +21,7 @@ function retentionRows(uri, r) {
   const period = ms => took(ms).replace(/ 0 (h|min)$/, '');
   const rules = [r.older_than_ms && `ended jobs after ${period(r.older_than_ms)}`, r.savepoints_older_than_ms && `savepoints after ${period(r.savepoints_older_than_ms)}`];
   return [['Retention', `Deletes ${rules.filter(Boolean).join(' and ')}`, r.keep > 0 && `, except the newest ${group(r.keep)} in each directory`],
-    r.waits_until_ms && ['Retention start', `${time(r.waits_until_ms)}, because the metadata store is new or was restored`],
+    r.waits_until_ms && ['Retention start', `${time(r.waits_until_ms)}, because the metadata store is new, was restored or may be an old copy`],
     r.error && ['Retention failure', usageProblem('bad', 'failed', r.error)],
     r.last_run && ['Last deletion', `${some(r.last_run.files, 'file')}, ${bytes(r.last_run.bytes)}, moved to the trash `, when(r.last_run.at_ms)],
     r.last_run && ['Command to undo', command('undo', r.last_run.plan, '--folder', uri)]];

@@ -6,8 +6,14 @@
 #include "daemon/tasks/kind.h"
 #include "maintenance/roots/roots.h"
 
-/* The first byte of a question. The surveyor answers the last two itself. */
-enum hf_question_kind { HF_ASK_ROOTS, HF_ASK_REGISTRATIONS, HF_ASK_KNOWN_JOBS, HF_ASK_PAUSE };
+/* The first byte of a question. The surveyor answers the last three itself. */
+enum hf_question_kind {
+    HF_ASK_ROOTS,
+    HF_ASK_REGISTRATIONS,
+    HF_ASK_KNOWN_JOBS,
+    HF_ASK_PAUSE,
+    HF_ASK_PROGRESS
+};
 /* Returns a question, to which its arguments can be added. */
 struct hf_wire hf_question_of(enum hf_question_kind kind);
 

@@ -6,6 +6,8 @@
 #include "daemon/gc/collect_task.h"
 #include "daemon/gc/root_loader.h"
 #include "daemon/usage/known_jobs.h"
+#include "daemon/usage/run_marks.h"
+#include "daemon/usage/store_progress.h"
 #include "maintenance/executor/original_times.h"
 #include "maintenance/sweep/claims.h"
 #include "maintenance/executor/history.h"
@@ -21,8 +23,9 @@ struct survey_task {
     struct hf_survey_order order;
     struct hf_files_by_uri storages;
     struct hf_retention_run run;
-    struct hf_reference_cache *cache; /* may be NULL */
-    struct hf_survey *survey;         /* NULL: `error` has the cause */
+    struct hf_store_progress progress; /* zero: the run was not recorded */
+    struct hf_reference_cache *cache;  /* may be NULL */
+    struct hf_survey *survey;          /* NULL: `error` has the cause */
     struct hf_error error;
     struct hf_retention_outcome outcome;
 };
@@ -118,12 +121,15 @@ static enum hf_status survey_directory(void *arg, struct hf_survey_options optio
     return status;
 }
 
-/* A new or restored metadata store lacks jobs that have not ended. Each of them gets a full
+/* A new, restored or outdated metadata store lacks jobs that have not ended. Each of them gets a full
  * retention period, and at least a day, to start again. */
 static struct hf_retention_age age_of(const struct survey_task *task, uint64_t ms,
                                       uint64_t *earliest_ms)
 {
-    const uint64_t from_ms = task->order.store_made_ms + (ms > HF_DAY ? ms : HF_DAY);
+    const uint64_t made_ms = task->order.store_made_ms;
+    const uint64_t outdated_ms = task->progress.outdated_ms;
+    const uint64_t from_ms =
+        (outdated_ms > made_ms ? outdated_ms : made_ms) + (ms > HF_DAY ? ms : HF_DAY);
     const bool has_waited =
         hf_clock_wall_ms() >= from_ms || HF_MUTANT(retention_trusts_a_new_store);
 
@@ -132,12 +138,46 @@ static struct hf_retention_age age_of(const struct survey_task *task, uint64_t m
     return (struct hf_retention_age){ms > 0 && has_waited, ms};
 }
 
+static struct hf_run_marks marks_of(struct survey_task *task)
+{
+    return (struct hf_run_marks){&task->storages, task->order.directory.uri, task->order.store_id};
+}
+
+static enum hf_status progress_check(struct survey_task *task, struct hf_error *err)
+{
+    const struct hf_run_marks marks = marks_of(task);
+    uint64_t marked_run;
+
+    enum hf_status status = hf_run_marks_read(&marks, &marked_run, err);
+    if (status == HF_OK)
+        status = hf_store_progress_advance(task->slot, marked_run, &task->progress, err);
+    return status == HF_OK
+               ? HF_OK
+               : hf_error_wrap(err, status,
+                               "nothing is deleted, because the metadata store may be an old copy");
+}
+
+static void progress_mark(struct survey_task *task)
+{
+    const struct hf_run_marks marks = marks_of(task);
+    struct hf_error why = {0};
+
+    if (task->progress.run == 0)
+        return;
+    const enum hf_status status = hf_run_marks_write(&marks, task->progress.run, &why);
+    if (status != HF_OK && task->outcome.error.status == HF_OK)
+        hf_error_set(&task->outcome.error, status,
+                     "cannot record the run in .holdfast/progress: %.400s", why.text);
+}
+
 static void retention_set(struct survey_task *task)
 {
     struct hf_retention *retention = &task->run.retention;
     uint64_t earliest_ms = UINT64_MAX;
 
     if (!task->order.directory.has_retention && !HF_MUTANT(retention_covers_measured_directories))
+        return;
+    if (progress_check(task, &task->outcome.error) != HF_OK)
         return;
     retention->jobs = age_of(task, task->config->retention_jobs, &earliest_ms);
     retention->savepoints = age_of(task, task->config->retention_savepoints, &earliest_ms);
@@ -402,6 +442,7 @@ static void survey_run(struct hf_slot *slot, struct hf_wire *request, struct hf_
     survey(&task);
     if (has_work(&task))
         retain(&task);
+    progress_mark(&task);
     if (task.outcome.files + task.outcome.purged > 0 && goes_on(&task))
         survey(&task);
     result_write(&task, result);

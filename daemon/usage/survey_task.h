@@ -7,11 +7,13 @@
 #include "base/config_usage.h"
 #include "daemon/tasks/kind.h"
 #include "maintenance/retention/run.h"
+#include "store/record.h"
 
 extern const struct hf_task_kind hf_survey_kind;
 
 struct hf_survey_order {
     struct hf_usage_directory directory;
+    struct hf_id store_id;
     uint64_t store_made_ms;
     char state_dir[HF_CONFIG_TEXT_MAX]; /* "": it could not be created */
 };
@@ -24,7 +26,7 @@ struct hf_retention_outcome {
     uint64_t files;
     uint64_t bytes;
     uint64_t purged; /* files */
-    /* Nothing is deleted before this wall time, because the metadata store is new; or 0. */
+    /* Nothing is deleted before this wall time, because the metadata store may lack jobs; or 0. */
     uint64_t waits_until_ms;
     struct hf_error error;
 };

@@ -6,6 +6,7 @@
 #include "daemon/common/state_dir.h"
 #include "daemon/gc/root_loader.h"
 #include "daemon/usage/known_jobs.h"
+#include "daemon/usage/store_progress.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -30,6 +31,7 @@ static void survey_start(struct hf_run *run)
     struct hf_surveyor *s = run->owner;
     struct hf_wire request = hf_wire_writer();
     struct hf_survey_order order = {.directory = s->directories.at[measured_of(run) - s->measured],
+                                    .store_id = *s->store_id,
                                     .store_made_ms = *s->store_made_ms};
 
     if (order.directory.has_retention || HF_MUTANT(retention_covers_measured_directories))
@@ -57,8 +59,10 @@ static bool survey_answer(void *owner, struct hf_question *question)
     HF_WIRE(&asked, kind);
     if (kind == HF_ASK_KNOWN_JOBS)
         hf_known_jobs_answer(s->loop, s->service, question);
+    if (kind == HF_ASK_PROGRESS)
+        hf_store_progress_answer(s->service, s->leads_since_ms, question);
     if (kind != HF_ASK_PAUSE)
-        return kind == HF_ASK_KNOWN_JOBS;
+        return kind == HF_ASK_KNOWN_JOBS || kind == HF_ASK_PROGRESS;
     HF_WIRE(&asked, pauses);
     if (pauses) {
         hf_queue_pause(hf_collector_queue(s->collector), pause_reply, question);
@@ -120,11 +124,19 @@ static void survey_done(struct hf_run *run, struct hf_wire *reply, const struct 
     hf_run_end(run);
 }
 
+static void surveyor_tick(void *owner)
+{
+    struct hf_surveyor *s = owner;
+
+    hf_store_progress_tick(s->service, s->leads_since_ms);
+}
+
 static void surveyor_lead(void *owner)
 {
     struct hf_surveyor *s = owner;
 
     s->leads = true;
+    s->leads_since_ms = s->service->ops->wall_ms(s->service);
     for (size_t i = 0; i < s->directories.count; i++)
         s->measured[i].task.due_at = due_after(s, FIRST_MS);
 }
@@ -149,11 +161,13 @@ static void surveyor_free(void *owner)
 
 struct hf_surveyor *hf_surveyor_new(uv_loop_t *loop, struct hf_runner *runner,
                                     struct hf_service *service, struct hf_collector *collector,
-                                    const uint64_t *store_made_ms)
+                                    const struct hf_id *store_id, const uint64_t *store_made_ms)
 {
     static const struct hf_queue_ops ops = {.start = survey_start,
                                             .done = survey_done,
                                             .answer = survey_answer,
+                                            .tick = surveyor_tick,
+                                            .tick_ms = HF_STORE_PROGRESS_TICK_MS,
                                             .lead = surveyor_lead,
                                             .lost_lead = surveyor_lost_lead,
                                             .free = surveyor_free};
@@ -165,6 +179,7 @@ struct hf_surveyor *hf_surveyor_new(uv_loop_t *loop, struct hf_runner *runner,
     s->loop = loop;
     s->service = service;
     s->collector = collector;
+    s->store_id = store_id;
     s->store_made_ms = store_made_ms;
     if (hf_config_usage_directories(service->config, &s->directories, &ignored) != HF_OK)
         s->directories.count = 0;

@@ -6,14 +6,15 @@
 #define HF_DAEMON_USAGE_SURVEYOR_H
 
 #include "daemon/gc/collector.h"
+#include "store/record.h"
 
 struct hf_surveyor;
 
-/* The runner frees the surveyor. `store_made_ms` points to the wall time at which the metadata store
- * was created or restored. NULL: no memory. */
+/* The runner frees the surveyor. `store_id` and `store_made_ms` point to the ID of the metadata store,
+ * and to the wall time at which it was created or restored. NULL: no memory. */
 struct hf_surveyor *hf_surveyor_new(uv_loop_t *loop, struct hf_runner *runner,
                                     struct hf_service *service, struct hf_collector *collector,
-                                    const uint64_t *store_made_ms);
+                                    const struct hf_id *store_id, const uint64_t *store_made_ms);
 
 /* As `usage` of struct hf_service_ops. */
 json_t *hf_surveyor_report(const struct hf_surveyor *s, uint64_t directory, uint64_t after,

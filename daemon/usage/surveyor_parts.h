@@ -24,6 +24,8 @@ struct hf_surveyor {
     struct hf_measured measured[HF_USAGE_DIRECTORIES_MAX];
     uv_loop_t *loop;
     bool leads;
+    uint64_t leads_since_ms; /* wall */
+    const struct hf_id *store_id;
     const uint64_t *store_made_ms;
     /* Moved to the trash since the process started. */
     uint64_t files;

@@ -2,6 +2,7 @@
 import glob
 import json
 import os
+import shutil
 import signal
 import subprocess
 
@@ -128,6 +129,95 @@ class DaemonRetention(Retention):
             self.clock.advance(wall=2 * DAY)
             self.turn()
             self.assert_deleted(suspended)
+
+    def copy_store(self):
+        """Returns the `store` setting of a copy of the daemon's metadata store, as a volume snapshot would have it."""
+        copy = f"{self.sandbox.work}/copy"
+        self.daemon.send_signal(signal.SIGSTOP)
+        shutil.copytree(f"{self.sandbox.work}/store", copy, ignore=shutil.ignore_patterns("tmp"))
+        self.daemon.send_signal(signal.SIGCONT)
+        return f"file://{copy}"
+
+    def suspended_job(self):
+        job = PluginJob(self, "blue", JOB_B, self.cp1)
+        checkpoint = job.complete(1)
+        job.suspend()
+        return checkpoint
+
+    def assert_waits_for_one_period(self, checkpoint):
+        """A restart neither ends nor extends the wait."""
+        until = self.clock.now() + 30 * DAY
+        for days in 0, 29:
+            self.clock.advance(wall=days * DAY)
+            report = self.turn()
+            self.assert_intact(checkpoint)
+            self.assertAlmostEqual((report["retention"]["waits_until_ms"] or 0) / 1000, until, delta=HOUR)
+            self.sandbox.restart_daemon()
+        self.clock.advance(wall=2 * DAY)
+        self.turn()
+        self.assert_deleted(checkpoint)
+        self.assertIn(b"retention.postponed", read(self.daemon.log))
+
+    def test_an_old_copy_of_the_store_waits_for_one_retention_period(self):
+        """The copy is older than the retention's settings, so only the storage shows that it is outdated."""
+        for storage in ({}, {"in_bucket": True}, {"in_hdfs": True}):
+            self.sandbox.reset({}, **storage)
+            copy = self.copy_store()
+            suspended = self.suspended_job()
+            self.clock.advance(wall=40 * DAY)
+            self.configure()
+            self.turn()
+            self.configure({"store": copy})
+            self.sandbox.restart_daemon()
+            self.assert_waits_for_one_period(suspended)
+            self.assertEqual(len([path for path in self.storage.snapshot() if "/.holdfast/progress/" in path]), 1)
+
+    def test_a_recent_copy_of_the_store_waits_also_if_the_storage_was_absent_at_first(self):
+        suspended = self.suspended_job()
+        self.configure(directory=self.cp1)
+        self.clock.advance(wall=40 * DAY)
+        self.turn()
+        copy = self.copy_store()
+        self.turn()
+        self.configure({"store": copy}, self.cp1)
+        os.rename(self.cp1, self.cp1 + "-absent")
+        os.mkdir(self.cp1)
+        self.turn()
+        self.turn()
+        self.assertEqual(os.listdir(self.cp1), [])
+        os.rename(self.cp1 + "-absent", self.cp1)
+        self.assertAlmostEqual((self.turn()["retention"]["waits_until_ms"] or 0) / 1000, self.clock.now() + 30 * DAY, delta=HOUR)
+        self.assert_intact(suspended)
+
+    def test_a_copy_of_the_store_from_after_the_last_retention_run_waits(self):
+        self.clock.advance(wall=40 * DAY)
+        self.configure()
+        self.turn()
+        copy = self.copy_store()
+        suspended = self.suspended_job()
+        self.clock.advance(wall=40 * DAY)
+        self.configure({"store": copy})
+        self.assert_waits_for_one_period(suspended)
+
+    def test_restarts_failovers_and_short_outages_do_not_postpone_the_retention(self):
+        self.sandbox.reset({}, replicas=2)
+        self.configure()
+        for number, interrupt in enumerate((self.sandbox.restart_daemon, self.sandbox.replicas.replace_killed_leader) * 2, 1):
+            expired, _ = self.ended(self.cp1, f"{number:032x}", days=20)
+            self.turn()
+            self.clock.advance(wall=14 * DAY)
+            interrupt()
+            self.assertIsNone(self.turn()["retention"]["waits_until_ms"])
+            self.assert_deleted(expired)
+
+    def test_a_long_usage_interval_does_not_count_as_an_outage(self):
+        self.configure({"usage.interval": "7d", "retention.older-than": "2d"})
+        self.turn()
+        expired, _ = self.ended(self.cp1, days=6)
+        self.daemon.run_timers(61, 2)
+        self.sandbox.restart_daemon()
+        self.turn()
+        self.assert_deleted(expired)
 
     def test_a_source_with_a_gap_stops_the_daemons_retention(self):
         (suspended, _), (ended, _) = self.ended(self.cp1), self.ended(self.cp1, JOB_B)

@@ -19,7 +19,8 @@ bool hf_name_is_in_work_dir(struct hf_bytes name)
 {
     return IS(name, "trash") || IS(name, "replaced") || IS(name, "plans") || IS(name, "pins") ||
            IS(name, "running") || IS(name, "sources") || IS(name, "borrowers") ||
-           IS(name, "restored") || IS(name, "audit") || IS(name, "audit.1") || IS(name, "lock");
+           IS(name, "restored") || IS(name, "progress") || IS(name, "audit") ||
+           IS(name, "audit.1") || IS(name, "lock");
 }
 
 bool hf_name_is_result_store(struct hf_bytes name)

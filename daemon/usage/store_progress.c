@@ -1,0 +1,144 @@
+#include "daemon/usage/store_progress.h"
+
+#include "base/log.h"
+#include "base/memory.h"
+#include "base/mutant.h"
+#include "daemon/common/internal_txn.h"
+#include "daemon/gc/root_loader.h"
+#include "store/value.h"
+
+#define KEY "/retention"
+
+/* The time of use is written this often in a retention period, and at least once an hour. */
+enum { WRITES_PER_PERIOD = 20, WRITE_INTERVAL_MAX_MS = 3600 * 1000 };
+
+static const struct hf_field fields[] = {HF_FIELD(U64, struct hf_store_progress, used_ms),
+                                         HF_FIELD(U64, struct hf_store_progress, run),
+                                         HF_FIELD(U64, struct hf_store_progress, outdated_ms),
+                                         {0}};
+
+struct update {
+    struct hf_internal_txn write;
+    struct hf_store_progress progress;
+    const char *cause;            /* why the store may be outdated; NULL: no new sign */
+    struct hf_question *question; /* may be NULL */
+};
+
+static uint64_t shortest_period_ms(const struct hf_config *config)
+{
+    const uint64_t jobs = config->retention_jobs;
+    const uint64_t savepoints = config->retention_savepoints;
+
+    return jobs == 0 || (savepoints != 0 && savepoints < jobs) ? savepoints : jobs;
+}
+
+/* Returns why the store may be outdated, or NULL. A store without the key has not had a retention, or
+ * only that of an older version, so its age is no sign. */
+static const char *progress_read(struct hf_service *service, uint64_t leads_since_ms,
+                                 struct hf_store_progress *out)
+{
+    struct hf_entry entry;
+
+    *out = (struct hf_store_progress){0};
+    if (!hf_key_get(service->ops->pending(service), KEY, &entry))
+        return NULL;
+    if (!hf_value_read(entry.value, fields, out)) {
+        *out = (struct hf_store_progress){0};
+        return "the metadata store's record of the retention has an unknown format";
+    }
+    return leads_since_ms > out->used_ms + shortest_period_ms(service->config) / 2 &&
+                   !HF_MUTANT(retention_trusts_an_unused_store)
+               ? "the metadata store was unused for half a retention period"
+               : NULL;
+}
+
+static void update_done(struct hf_internal_txn *write, enum hf_status status)
+{
+    struct update *update = HF_CONTAINER_OF(write, struct update, write);
+
+    if (status == HF_OK && update->cause != NULL)
+        hf_log_warn("retention.postponed", "cause=%s", hf_log_quote(update->cause).text);
+    if (update->question != NULL) {
+        HF_WIRE(&update->question->reply, status);
+        HF_WIRE(&update->question->reply, update->progress);
+        hf_question_reply(update->question);
+    }
+    hf_free(update);
+}
+
+/* One transaction removes a sign and records it, so a crash cannot lose it. */
+static void update_submit(struct hf_service *service, struct hf_store_progress progress,
+                          const char *cause, struct hf_question *question)
+{
+    struct update *update = hf_calloc(1, sizeof *update);
+
+    if (update == NULL) {
+        if (question != NULL)
+            hf_question_reply(question);
+        return;
+    }
+    progress.used_ms = service->ops->wall_ms(service);
+    if (cause != NULL && progress.outdated_ms < progress.used_ms)
+        progress.outdated_ms = progress.used_ms;
+    *update = (struct update){.progress = progress, .cause = cause, .question = question};
+    hf_internal_txn_init(&update->write);
+    hf_value_put(&update->write.txn, KEY, fields, &progress, (struct hf_session_id){0});
+    hf_internal_txn_submit(&update->write, service, update_done);
+}
+
+void hf_store_progress_tick(struct hf_service *service, uint64_t leads_since_ms)
+{
+    const uint64_t share_ms = shortest_period_ms(service->config) / WRITES_PER_PERIOD;
+    const uint64_t now_ms = service->ops->wall_ms(service);
+    struct hf_store_progress progress;
+
+    if (share_ms == 0 || !service->ops->leads(service))
+        return;
+    const char *cause = progress_read(service, leads_since_ms, &progress);
+    if (cause != NULL || now_ms < progress.used_ms || now_ms - progress.used_ms >= share_ms ||
+        now_ms - progress.used_ms >= WRITE_INTERVAL_MAX_MS)
+        update_submit(service, progress, cause, NULL);
+}
+
+/* The number grows only past a mark that was seen. If it grew with each run, an old copy could overtake
+ * the marks of a storage that is not mounted yet. */
+void hf_store_progress_answer(struct hf_service *service, uint64_t leads_since_ms,
+                              struct hf_question *question)
+{
+    struct hf_store_progress progress;
+    uint64_t marked_run = 0;
+    uint8_t kind;
+
+    HF_WIRE(&question->asked, kind);
+    HF_WIRE(&question->asked, marked_run);
+    if (!service->ops->leads(service)) {
+        HF_WIRE(&question->reply, (enum hf_status){HF_NOT_LEADER});
+        hf_question_reply(question);
+        return;
+    }
+    const char *cause = progress_read(service, leads_since_ms, &progress);
+    if (marked_run > progress.run && !HF_MUTANT(retention_ignores_later_runs))
+        cause = "the checkpoint storage shows a later retention run than the metadata store";
+    if (marked_run >= progress.run)
+        progress.run = marked_run + 1;
+    update_submit(service, progress, cause, question);
+}
+
+enum hf_status hf_store_progress_advance(struct hf_slot *slot, uint64_t marked_run,
+                                         struct hf_store_progress *out, struct hf_error *err)
+{
+    hf_auto_wire struct hf_wire w = hf_question_of(HF_ASK_PROGRESS);
+
+    HF_WIRE(&w, marked_run);
+    enum hf_status status = hf_slot_ask(slot, &w, NULL);
+    if (status == HF_OK)
+        HF_WIRE(&w, status);
+    if (status == HF_OK)
+        HF_WIRE(&w, *out);
+    if (status == HF_OK && !hf_wire_is_good(&w))
+        status = HF_NO_MEMORY;
+    return status == HF_OK
+               ? HF_OK
+               : hf_error_set(err, status, "cannot record the run in the metadata store: %s",
+                              hf_status_text(status));
+}

@@ -1,0 +1,39 @@
+/* daemon/usage/store_progress.h: recognizes a metadata store that may be an old copy. Such a store lacks
+ * the jobs that were submitted since, so the retention waits as it does for a restored store. There are
+ * two signs (docs/decisions/0028):
+ *
+ *   - A directory has the mark of a retention run that the store does not know (run_marks.h).
+ *   - No leader has used the store for half a retention period.
+ *
+ * docs/internals/storage-format.md has the format of the key /retention. */
+#ifndef HF_DAEMON_USAGE_STORE_PROGRESS_H
+#define HF_DAEMON_USAGE_STORE_PROGRESS_H
+
+#include "daemon/tasks/runner.h"
+#include "rpc/service.h"
+
+struct hf_store_progress {
+    /* Wall time at which a leader with a retention last used the store. */
+    uint64_t used_ms;
+    /* The number of the newest run. No mark is higher, unless the store is outdated. */
+    uint64_t run;
+    /* Wall time at which the store was last found to be possibly outdated; 0: never. */
+    uint64_t outdated_ms;
+};
+
+/* In the task process, before each retention run. `marked_run` is the directory's newest mark, or 0.
+ * On HF_OK, *out is durable, and out->run is higher than `marked_run`. */
+HF_MUST_USE enum hf_status hf_store_progress_advance(struct hf_slot *slot, uint64_t marked_run,
+                                                     struct hf_store_progress *out,
+                                                     struct hf_error *err);
+
+/* In the leading replica. `leads_since_ms` is the wall time of its takeover. */
+
+/* Replies to HF_ASK_PROGRESS, possibly in a later turn. */
+void hf_store_progress_answer(struct hf_service *service, uint64_t leads_since_ms,
+                              struct hf_question *question);
+/* Call it every HF_STORE_PROGRESS_TICK_MS. It writes only if the store's time of use has aged. */
+enum { HF_STORE_PROGRESS_TICK_MS = 60 * 1000 };
+void hf_store_progress_tick(struct hf_service *service, uint64_t leads_since_ms);
+
+#endif
