@@ -31,21 +31,29 @@ struct hf_orphans_settings hf_orphan_sources_of(const struct hf_config *config,
     };
 }
 
-/* The daemon's own ZooKeeper tree is part of the metadata store, so it is not read here. */
+/* The daemon's own ZooKeeper tree is part of the metadata store. */
+static bool has_external_zookeeper(const struct hf_config *config)
+{
+    return config->orphans_zookeeper[0] != '\0' && !hf_orphan_sources_are_own_door(config);
+}
+
+bool hf_orphan_sources_are_external(const struct hf_config *config)
+{
+    return config->orphans_kubernetes || has_external_zookeeper(config);
+}
+
 void hf_orphan_sources_add_roots(const struct hf_config *config, enum hf_workload_roots workloads,
                                  struct hf_roots *roots)
 {
-    bool has_zookeeper =
-        config->orphans_zookeeper[0] != '\0' && !hf_orphan_sources_are_own_door(config);
     struct hf_error err = {0};
 
-    if (!config->orphans_kubernetes && !has_zookeeper)
+    if (!hf_orphan_sources_are_external(config))
         return;
     hf_auto_free struct hf_orphans *orphans = hf_calloc(1, sizeof *orphans);
     const struct hf_zk_login login =
         hf_zk_login_of(config, config->orphans_zookeeper, HF_ORPHAN_SESSION_MS);
     struct hf_orphans_settings settings =
-        hf_orphan_sources_of(config, has_zookeeper ? &login : NULL);
+        hf_orphan_sources_of(config, has_external_zookeeper(config) ? &login : NULL);
 
     settings.state_dir = "/"; /* required, but a listing of roots does not open it */
     settings.workloads = workloads;

@@ -8,6 +8,8 @@ enum { HF_ORPHAN_SESSION_MS = 15 * 1000 }; /* of a ZooKeeper session */
 
 /* Whether orphans.zookeeper.quorum is this daemon's own ZooKeeper-compatible endpoint. */
 bool hf_orphan_sources_are_own_door(const struct hf_config *config);
+/* Whether orphans.* names an HA service outside the daemon. */
+bool hf_orphan_sources_are_external(const struct hf_config *config);
 /* `zookeeper` may be NULL. Both arguments are borrowed. */
 struct hf_orphans_settings hf_orphan_sources_of(const struct hf_config *config,
                                                 const struct hf_zk_login *zookeeper);

@@ -10,6 +10,7 @@
 #include "maintenance/storage/confinement.h"
 
 #include <pthread.h>
+#include <stdatomic.h>
 
 /* How long the roots of external sources are reused. Without that, the load on an API server would
  * grow with the product of its clusters and the daemon's jobs. */
@@ -19,7 +20,12 @@ enum { EXTERNAL_MS = 5 * 1000 };
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER;
 static struct hf_roots external;
 static enum hf_workload_roots external_workloads;
-static uint64_t external_until;
+/* When the read of `external` began, and until when it is reused; HF_NEVER during the read. Atomic, so
+ * that hf_root_loader_reused_at does not wait for a slow source. */
+static _Atomic uint64_t external_at;
+static _Atomic uint64_t external_until;
+/* A read that began at or before this time is not reused. */
+static _Atomic uint64_t external_after;
 
 struct hf_wire hf_question_of(enum hf_question_kind kind)
 {
@@ -108,8 +114,10 @@ static enum hf_status load_external(struct hf_slot *slot, enum hf_workload_roots
     pthread_mutex_lock(&lock);
     hf_pulse_wait_end();
     if ((workloads == HF_WORKLOAD_ROOTS_ALL || workloads > external_workloads ||
-         hf_clock_now_ms() >= external_until) &&
+         hf_clock_now_ms() >= external_until || external_at <= external_after) &&
         !HF_MUTANT(gc_daemon_ignores_scanner)) {
+        external_until = HF_NEVER;
+        external_at = hf_clock_now_ms();
         hf_roots_release(&external);
         hf_orphan_sources_add_roots(slot->config, workloads, &external);
         external_workloads = workloads;
@@ -119,6 +127,22 @@ static enum hf_status load_external(struct hf_slot *slot, enum hf_workload_roots
     pthread_mutex_unlock(&lock);
     hf_confinement_set(confinement);
     return status;
+}
+
+uint64_t hf_root_loader_reused_at(void *slot, uint64_t rejected_until)
+{
+    uint64_t after = external_after;
+
+    if (!hf_orphan_sources_are_external(((const struct hf_slot *)slot)->config))
+        return HF_NEVER;
+    while (after < rejected_until &&
+           !atomic_compare_exchange_weak(&external_after, &after, rejected_until))
+        continue;
+    const uint64_t now = hf_clock_now_ms();
+    if (now >= external_until)
+        return HF_NEVER;
+    const uint64_t at = external_at;
+    return at > external_after ? at : external_after + 1;
 }
 
 static enum hf_status load_for_mirror(void *slot, struct hf_roots *out, struct hf_error *err)

@@ -25,6 +25,8 @@ struct hf_roots_loader hf_root_loader_of(struct hf_slot *slot);
 struct hf_roots_loader hf_root_loader_of_daemon(struct hf_slot *slot);
 /* The same as hf_root_loader_of, with the roots of origin_roots.h and the restore points that workloads name. */
 struct hf_roots_loader hf_root_loader_for_mirror(struct hf_slot *slot);
+/* As `reused_at` of struct hf_mirror_options, for the sources in orphans.*. It does not block. */
+uint64_t hf_root_loader_reused_at(void *slot, uint64_t rejected_until);
 /* Loads the roots as hf_root_loader_of does, but always reads the sources in orphans.*, and also the
  * restore paths in their workloads, and the roots of origin_roots.h that have not expired. */
 HF_MUST_USE enum hf_status hf_root_loader_for_retention(struct hf_slot *slot, struct hf_roots *out,

@@ -117,6 +117,7 @@ static enum hf_status mirror_open(struct copier *c, struct hf_error *err)
     rate_set(c->slot->config->mirror_bandwidth);
     c->roots = hf_root_loader_for_mirror(c->slot);
     options.roots = &c->roots;
+    options.reused_at = hf_root_loader_reused_at;
     options.check_starts = hf_root_loader_check_yarn;
     options.registrations = hf_registrations_of(c->slot);
     options.rate = &rate;

@@ -22,6 +22,7 @@ enum {
 struct cleaning {
     struct hf_mirror_series *series;
     struct hf_mirror_deleter *deleter;
+    const struct hf_mirror_freshness *freshness;
     struct hf_mirror_teams *teams;
     struct hf_mirror_claimants *claimants;
     const char *directory; /* of the mirrored job */
@@ -182,8 +183,8 @@ static enum hf_status choose_expired(struct cleaning *c,
     return status;
 }
 
-/* A job may have been restored since the roots were loaded. If another load would take too long, only
- * the restore points are deleted that had expired before the last load. */
+/* A job may have been restored since the roots were loaded. If the sources cannot be read again yet, only
+ * the restore points are deleted that had expired before the last read. */
 static void await_roots(struct cleaning *c, const struct hf_mirror_job *job,
                         const struct hf_mirror_retention *retention, struct hf_mirror_state *state,
                         bool *is_expired)
@@ -199,8 +200,8 @@ static void await_roots(struct cleaning *c, const struct hf_mirror_job *job,
         has_visible |= is_expired[i] && s->points[i].is_visible;
     const bool is_current = !has_visible || c->deleter->recheck.dry_run ||
                             HF_MUTANT(mirror_keeps_old_roots) ||
-                            hf_mirror_deleter_refresh(c->deleter, now_ms, job->has_ended);
-    const bool has_reloaded = hf_mirror_deleter_is_newer(c->deleter, state->seen_at_ms);
+                            hf_mirror_freshness_renew(c->freshness, now_ms, job->has_ended);
+    const bool has_reloaded = hf_mirror_freshness_is_after(c->freshness, state->seen_at_ms);
     for (size_t i = s->point_count; !is_current && i-- > 0;) {
         is_covered |= has_reloaded && strcmp(s->points[i].name, state->seen_point) == 0;
         const bool had_expired = is_covered && has_expired(s, i, retention, &newer);
@@ -361,13 +362,14 @@ static enum hf_status delete_files(struct cleaning *c, struct hf_error *err)
 /* A job can be restored from a restore point until that is deleted. Only roots that were loaded
  * afterwards show whether such a job uses its files. */
 bool hf_mirror_clean(struct hf_mirror_series *series, const struct hf_mirror_job *job,
-                     const struct hf_mirror_retention *retention, struct hf_mirror_deleter *deleter,
-                     struct hf_mirror_teams *teams, struct hf_mirror_claimants *claimants,
-                     struct hf_mirror_state *state)
+                     const struct hf_mirror_retention *retention,
+                     const struct hf_mirror_freshness *freshness, struct hf_mirror_teams *teams,
+                     struct hf_mirror_claimants *claimants, struct hf_mirror_state *state)
 {
     struct hf_mirror_work *work = &state->work;
     struct cleaning c = {.series = series,
-                         .deleter = deleter,
+                         .deleter = freshness->deleter,
+                         .freshness = freshness,
                          .teams = teams,
                          .claimants = claimants,
                          .directory = job->directory,
@@ -381,12 +383,12 @@ bool hf_mirror_clean(struct hf_mirror_series *series, const struct hf_mirror_job
 
     if (status == HF_OK)
         status = delete_points(&c, job, retention, state, &err);
-    if (work->points_deleted > deleted_before && !deleter->recheck.dry_run)
+    if (work->points_deleted > deleted_before && !c.deleter->recheck.dry_run)
         state->expired_at_ms = hf_clock_now_ms();
     c.keeps_expired_files =
-        !hf_mirror_deleter_refresh(deleter, state->expired_at_ms, job->has_ended);
+        !hf_mirror_freshness_renew(freshness, state->expired_at_ms, job->has_ended);
     if (status == HF_OK &&
-        (!c.keeps_expired_files || hf_mirror_deleter_is_newer(deleter, expired_before)))
+        (!c.keeps_expired_files || hf_mirror_freshness_is_after(freshness, expired_before)))
         status = delete_files(&c, &err);
     if (status != HF_OK && !c.is_outrun)
         hf_error_set(&work->cleanup, status, "%s", err.text);

@@ -39,6 +39,7 @@ struct hf_mirror {
     struct hf_files_by_uri target;
     /* The deleter's roots, and the result of options.check_starts for their last load. */
     struct hf_roots_loader deletion_roots;
+    struct hf_mirror_freshness freshness;
     struct hf_error starts;
     /* The source's storages for the roots, which are those of all jobs. */
     struct hf_files_by_uri others;
@@ -143,6 +144,7 @@ enum hf_status hf_mirror_open(const struct hf_mirror_options *options, struct hf
                                                      .takes_detour = is_in_series,
                                                      .detour_arg = m};
     m->others.is_transient = true;
+    m->freshness = (struct hf_mirror_freshness){.deleter = &m->deleter, .options = &m->options};
     hf_mirror_teams_init(&m->teams, options->roots, options->hides_names);
     m->claimants = (struct hf_mirror_claimants){.roots = &m->teams.all,
                                                 .registrations = options->registrations,
@@ -300,6 +302,8 @@ static enum hf_status load_for_deletion(void *arg, struct hf_roots *out, struct 
 {
     struct hf_mirror *m = arg;
     const uint64_t loaded_at = hf_clock_now_ms();
+
+    hf_mirror_freshness_note_load(&m->freshness);
     enum hf_status status = m->teams.all.load(m->teams.all.arg, out, err);
 
     if (status == HF_OK && m->options.check_starts != NULL)
@@ -784,7 +788,7 @@ static void clean(struct run *r)
     }
     const struct hf_mirror_point *newest = hf_mirror_series_newest(&r->series);
     const struct hf_mirror_retention retention = retention_of(r);
-    r->state->work.has_garbage = !hf_mirror_clean(&r->series, r->job, &retention, &m->deleter,
+    r->state->work.has_garbage = !hf_mirror_clean(&r->series, r->job, &retention, &m->freshness,
                                                   &m->teams, &m->claimants, r->state);
     r->needs_repair = newest != hf_mirror_series_newest(&r->series);
     /* A resumed cleanup would not know the faults. */
@@ -900,7 +904,7 @@ void hf_mirror_reload_roots(struct hf_mirror *m)
 {
     /* The load must begin in a later millisecond than the last cleanup. */
     uv_sleep(2);
-    (void)hf_mirror_deleter_refresh(&m->deleter, hf_clock_now_ms(), true);
+    (void)hf_mirror_freshness_renew(&m->freshness, hf_clock_now_ms(), true);
 }
 
 void hf_mirror_resume_cleanup(struct hf_mirror *m, const struct hf_mirror_job *job,

@@ -43,6 +43,10 @@ struct hf_mirror_options {
     /* The cleanup keeps what these roots need, and they lead to the files behind wrong paths
      * (maintenance/copy/wrong_paths.h). May be NULL. */
     const struct hf_roots_loader *roots;
+    /* For a loader that reuses what it has read; otherwise NULL. Called with the argument of `roots`.
+     * Returns the earliest monotonic time at which a read that the next load reuses has begun, or UINT64_MAX if it
+     * reuses none. Reads that began at or before `rejected_until` are no longer reused. */
+    uint64_t (*reused_at)(void *arg, uint64_t rejected_until);
     /* hf_yarn_starts_check, called with the argument of `roots`. While it fails, no restore point expires. */
     enum hf_status (*check_starts)(void *arg, uint64_t loaded_at, struct hf_roots *roots,
                                    struct hf_error *err);

@@ -6,6 +6,7 @@ import os
 import re
 import shutil
 from pathlib import Path
+from unittest import mock
 
 from tests.deletion import flink_format, mirror_format
 from tests.deletion.bucket_store import BucketStore
@@ -390,6 +391,7 @@ class JobsFromMirrors(MirrorScenario):
             self.clock.advance(wall=1)
             job.complete(number)
             self.daemon.run_timers(10)
+        self.daemon.run_timers(HOUR, 2)  # a deletion waits for the next read of Kubernetes
         self.assertEqual(self.numbers(), [1, 3])
 
     def test_the_restore_point_of_a_job_that_failed_before_its_first_checkpoint_is_kept(self):
@@ -429,6 +431,45 @@ class JobsFromMirrors(MirrorScenario):
             self.daemon.run_timers(5)
         self.check(self.numbers() == [2, 3], f"the mirror has {self.numbers()}")
 
+    def test_the_daemon_deletes_no_restore_point_with_reused_roots_of_another_ha_service(self):
+        """The daemon reuses what it has read there for a few seconds, so the clock does not advance that far. The HA files are outside the search."""
+        self.enterContext(mock.patch.object(self.storage, "ha_directory", f"{self.sandbox.work}/elsewhere/ha"))
+        for service, ends in itertools.product(("kubernetes", "zookeeper"), (False, True)):
+            sources = {"kubernetes": {"orphans.kubernetes": "true", "orphans.kubernetes.kubeconfig": self.sandbox.kubeconfig},
+                       "zookeeper": {"orphans.zookeeper.quorum": self.sandbox.quorum(False)}}[service]
+            self.sandbox.reset({"mirror.target": self.to, "mirror.clusters": "default/blue", "mirror.keep": "1", "orphans.interval": "1d",
+                                "orphans.watch": "false", **sources})
+            self.store_job(store := getattr(self, service), "other", FIXED_ID, self.checkpoint(f"{self.cp2}/{FIXED_ID}", 1))
+            job = PluginJob(self, "blue", JOB_A, self.cp1)
+            for number in 1, 2, 3, 4:
+                if number == 3:
+                    store.add("green", JOB_B, GRAPH, flink_format.job_graph("green", claims=self.uri(claimed := self.points()[-1])), "0123456789ab")
+                self.clock.advance(wall=1)
+                job.complete(number)
+                self.daemon.run_timers(1)
+            self.assert_intact(claimed)
+            if ends:
+                job.cancel()
+            self.daemon.run_timers(*((1, 1) if ends else (HOUR, 3)))
+            self.assertEqual(self.numbers(), [2, 4])
+            self.assert_all_intact()
+            self.assertEqual({path for path in self.storage.snapshot(self.to) if "/files/" in path},
+                             {path for point in self.points() for path in self.state_of(point)}, (service, ends))
+
+    def test_the_daemons_deletions_add_no_reads_of_kubernetes(self):
+        """With mirror.keep: 3, the first restore point expires at the fourth checkpoint."""
+        job, requests, counts = self.slowly_mirrored_job(0, keep=3), [], []
+        self.daemon.run_timers(60, 2)  # the first scan for orphans
+        self.kubernetes.api.server.before_request = requests.append
+        for number in range(1, 9):
+            requests.clear()
+            self.clock.advance(wall=1, monotonic=60)
+            job.complete(number)
+            self.daemon.run_timers(1)
+            counts.append(len(requests))
+            self.assertLessEqual(len(self.points()), 4)
+        self.assertEqual(counts[1:], counts[1:2] * 7)
+
     def test_one_call_cleans_up_all_jobs_with_few_loads_if_the_roots_load_slowly(self):
         loads, server = [], self.kubernetes.api.server
 
@@ -464,9 +505,9 @@ class JobsFromMirrors(MirrorScenario):
             output = self.prepare(*self.line(), "--kubernetes", "-A").output
             self.assertEqual(("left for the next run" in output, any("Z-1-" in point for point in self.points())), (is_left, is_left))
 
-    def slowly_mirrored_job(self, load_s):
+    def slowly_mirrored_job(self, load_s, keep=1):
         """Each load of the roots takes this simulated time."""
-        self.sandbox.reset({"mirror.target": self.to, "mirror.clusters": "default/blue", "mirror.keep": "1", "orphans.interval": "1d", "orphans.watch": "false",
+        self.sandbox.reset({"mirror.target": self.to, "mirror.clusters": "default/blue", "mirror.keep": str(keep), "orphans.interval": "1d", "orphans.watch": "false",
                             "orphans.kubernetes": "true", "orphans.kubernetes.kubeconfig": self.sandbox.kubeconfig})
         server = self.kubernetes.api.server
         self.addCleanup(setattr, server, "before_request", None)
