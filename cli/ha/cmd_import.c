@@ -15,10 +15,13 @@
 #include "cli/ha/orphans_output.h"
 #include "cli/ha/repair_hint.h"
 #include "cli/ha/undo.h"
+#include "maintenance/migrate/import_record.h"
 #include "maintenance/migrate/job_fault.h"
 #include "maintenance/orphans/pending_notes.h"
+#include "maintenance/storage/files_folder.h"
 
 #include <string.h>
+#include <unistd.h>
 
 struct command {
     struct hf_import_target target;
@@ -29,7 +32,7 @@ struct command {
     const struct hf_evidence *seen;
     /* The target has the HA metadata. */
     bool is_written;
-    /* A note for a copy is missing, and the user has not accepted that. */
+    /* A note for a copy is missing, or in a dry run would be, and the user has not accepted that. */
     bool lacks_note;
 };
 
@@ -131,8 +134,17 @@ static bool has_same_plan(const char *path, const json_t *note, const void *arg)
            json_equal(json_object_get(plan, "jobs"), json_object_get(m->plan, "jobs"));
 }
 
-/* Continues the note of an earlier run, or writes a new one. Without a note an import can still be
- * undone with its archive, but a move cannot. */
+/* Without a note an import can still be undone with its archive, but a move cannot. */
+static enum hf_status accept_unlisted(const struct command *c, enum hf_status status,
+                                      const struct hf_error *why)
+{
+    if (status == HF_OK || c->target.cli->opt.move)
+        return status;
+    hf_cli_print(stderr, "holdfast: `holdfast undo` will not list this import: %s\n", why->text);
+    return HF_OK;
+}
+
+/* Continues the note of an earlier run, or writes a new one. */
 static enum hf_status note_plan(struct command *c, struct hf_error *err)
 {
     struct hf_import_target *t = &c->target;
@@ -153,13 +165,32 @@ static enum hf_status note_plan(struct command *c, struct hf_error *err)
                                      "store", t->home.store, "cluster", t->home.cluster, "context",
                                      t->place.sources->settings.context, "source", source),
                            err);
-    if (status == HF_OK)
+    if (status != HF_OK)
+        t->note[0] = '\0';
+    return accept_unlisted(c, status, err);
+}
+
+/* Predicts for a dry run whether the import can record the files that it writes, and write its note. */
+static enum hf_status check_records(const struct command *c, struct hf_error *err)
+{
+    const struct hf_import *m = &c->target.import;
+    char path[HF_GC_FILES_PATH_MAX];
+    struct hf_error why = {0};
+
+    if (m->created == 0 && !c->target.cli->opt.move)
         return HF_OK;
-    t->note[0] = '\0';
-    if (t->cli->opt.move)
+    enum hf_status status = hf_gc_store_path(notes_of(c), "imports", "note", "", path, err);
+    if (status == HF_OK)
+        status = hf_files_folder_check_create(path, err);
+    status = accept_unlisted(c, status, err);
+    if (status != HF_OK || c->source.cli != NULL || m->missing == 0 ||
+        hf_import_record_path(m, path, &why) != HF_OK || access(path, W_OK) == 0 ||
+        hf_files_folder_check_create(path, &why) == HF_OK)
         return status;
-    hf_cli_print(stderr, "holdfast: `holdfast undo` will not list this import: %s\n", err->text);
-    return HF_OK;
+    return hf_error_set(err, HF_UNAVAILABLE,
+                        "the import records its files in the archive, so make the archive "
+                        "writable: %s",
+                        why.text);
 }
 
 /* Records the progress for an undo. A read-only archive can be imported if no files are written. */
@@ -197,16 +228,23 @@ static bool requires_notes(const struct hf_cli *cli)
     return cli->opt.move && !cli->opt.allow_missing_notes;
 }
 
+/* NULL unless the target is Holdfast. */
+static json_t *daemon_status(const struct hf_import_target *t)
+{
+    json_t *status = NULL;
+
+    if (t->place.kind == HF_HA_HOLDFAST)
+        (void)!hf_cli_get(t->cli, "/v1/status", &status, &(struct hf_error){0});
+    return status;
+}
+
 /* Returns false if a required note is missing. */
 static bool note_loans(struct command *c, struct hf_error *why)
 {
     const struct hf_import_target *t = &c->target;
     json_auto_t *pending = NULL;
-    json_auto_t *daemon = NULL;
+    json_auto_t *daemon = daemon_status(t);
     struct hf_error unrecorded = {0};
-
-    if (t->place.kind == HF_HA_HOLDFAST)
-        (void)!hf_cli_get(t->cli, "/v1/status", &daemon, &(struct hf_error){0});
     const bool has_failed =
         hf_import_note_loans(&t->import, hf_json_text(daemon, "store_id"), &pending, why) != HF_OK;
     if (has_failed && requires_notes(t->cli))
@@ -349,21 +387,57 @@ static int report(struct command *c, const char *result)
 }
 
 /* Returns false if a required note is certain to fail, and warns of any other that may be missing. */
-static bool check_notes(const struct hf_import_target *t, struct hf_error *why)
+static bool check_notes(struct command *c, struct hf_error *why)
 {
-    const enum hf_status status = hf_import_check_lenders(&t->import, why);
+    struct hf_import_target *t = &c->target;
+    const struct hf_cli_options *opt = &t->cli->opt;
+    json_auto_t *daemon = daemon_status(t);
+    const enum hf_status status =
+        hf_import_check_lenders(&t->import, hf_json_text(daemon, "store_id"), why);
 
     if (status == HF_CONFLICT && requires_notes(t->cli))
         return false;
-    if (status != HF_OK)
+    c->lacks_note = status == HF_CONFLICT && !opt->allow_missing_notes;
+    if (status != HF_OK && status != HF_UNKNOWN)
         hf_cli_warn(
             "%s. Without a note there, a cleanup that does not name the new HA service can delete "
             "the jobs' files%s",
             why->text,
-            !t->cli->opt.allow_missing_notes
+            !opt->allow_missing_notes
                 ? ". If the note cannot be written, the import requires --allow-missing-notes"
                 : "");
-    return true;
+    if (status == HF_CONFLICT && opt->dry_run && t->cli->output == HF_CLI_JSON)
+        hf_import_warn(&t->import, "a note that protects the jobs' files would be missing: %s",
+                       why->text);
+    if (status != HF_OK && status != HF_CONFLICT && opt->dry_run && !opt->allow_missing_notes)
+        hf_import_warn(&t->import,
+                       "not checked: %s%s. Without the note, the import %s with exit code 8",
+                       status == HF_UNKNOWN ? "" : "whether a note can be written: ", why->text,
+                       opt->move ? "stops" : "ends");
+    return !requires_notes(t->cli) ||
+           hf_pending_notes_check_recorded(notes_of(c), t->import.places, c->source.home.backend,
+                                           c->source.home.cluster, why) == HF_OK;
+}
+
+/* A missing note fails a copy last, because the source still protects the jobs' files. */
+static int report_copy(struct command *c, const char *result)
+{
+    const struct hf_cli *cli = c->target.cli;
+    const int code = report(c, result);
+
+    if (code != 0 || !c->lacks_note)
+        return code;
+    fflush(cli->out);
+    if (cli->opt.dry_run)
+        return hf_cli_refuse(HF_UNAVAILABLE,
+                             "the import would complete, but cannot leave a note that protects the "
+                             "jobs' files. Correct the cause, or name the new HA service in each "
+                             "cleanup and add --allow-missing-notes");
+    return hf_cli_refuse(
+        HF_UNAVAILABLE,
+        "the import is complete, but a note that protects the jobs' files is missing. "
+        "Before you start the cluster or delete the source, correct the cause and repeat the "
+        "import, or name the new HA service in each cleanup and add --allow-missing-notes");
 }
 
 /* warning: about --move, or NULL. */
@@ -380,10 +454,12 @@ static int import_write(struct command *c, const char *warning)
         return hf_cli_fail(&err);
     if (t->cli->opt.dry_run)
         verify_dry_run(c);
-    if (!check_notes(t, &err))
+    if (!check_notes(c, &err))
         return refuse_without_notes(c, &err);
+    if (t->cli->opt.dry_run && check_records(c, &err) != HF_OK)
+        return hf_cli_fail(&err);
     if (!hf_import_target_confirm(t, "Import", warning, &code))
-        return code != 0 ? code : report(c, "planned");
+        return code != 0 ? code : report_copy(c, "planned");
     if (note_plan(c, &err) != HF_OK)
         return hf_cli_fail(&err);
     bool is_recorded = t->import.created > 0 && record_step(t, HF_IMPORT_BEGUN, &err) == HF_OK;
@@ -401,15 +477,7 @@ static int import_write(struct command *c, const char *warning)
     c->is_written = true;
     if (record_step(t, HF_IMPORT_WHOLE, &err) != HF_OK && is_recorded)
         return hf_cli_fail(&err);
-    code = report(c, "imported");
-    if (code != 0 || !c->lacks_note)
-        return code;
-    fflush(t->cli->out);
-    return hf_cli_refuse(
-        HF_UNAVAILABLE,
-        "the import is complete, but a note that protects the jobs' files is missing. "
-        "Before you start the cluster or delete the source, correct the cause and repeat the "
-        "import, or name the new HA service in each cleanup and add --allow-missing-notes");
+    return report_copy(c, "imported");
 }
 
 /* ------------------------------------------------------------------------- with --from */

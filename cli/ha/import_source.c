@@ -4,6 +4,7 @@
 #include "cli/common/output.h"
 #include "maintenance/migrate/archived_checkpoint.h"
 #include "maintenance/migrate/job_start.h"
+#include "maintenance/storage/files_folder.h"
 
 #include <string.h>
 
@@ -31,9 +32,13 @@ enum hf_status hf_import_source_export(struct hf_import_source *source, struct h
     hf_gc_store_id(id);
     enum hf_status status = hf_gc_store_path(&source->place.sources->orphans.store, "exports", id,
                                              "", source->archive, err);
-    return status == HF_OK
-               ? hf_export_make(source->cli, &source->place, source->archive, &source->export, err)
-               : status;
+    if (status == HF_OK)
+        status = hf_export_make(source->cli, &source->place, source->archive, &source->export, err);
+    if (status != HF_OK || !source->cli->opt.dry_run)
+        return status;
+    status = hf_files_folder_check_create(source->archive, err);
+    return status == HF_OK ? HF_OK
+                           : hf_error_wrap(err, status, "the import needs a writable --state-dir");
 }
 
 static enum hf_status on_state_file(void *arg, const struct hf_state_file *file,

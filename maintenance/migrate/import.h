@@ -102,7 +102,9 @@ struct hf_import {
      * compares counts those that it would make. */
     uint64_t created;
     uint64_t there;
-    /* State files, JARs and _metadata files that hf_import_check_files has not found in place. */
+    /* Files that hf_import_check_files has not found in place. */
+    uint64_t missing;
+    /* The state files, JARs and _metadata files among them. */
     uint64_t unwritten;
     /* Files that an undo has left, and the first import that needs one. */
     uint64_t left;
@@ -194,8 +196,10 @@ HF_MUST_USE enum hf_status hf_import_note_loans(const struct hf_import *m, const
 /* The same for the source that the undo of a move has restored. */
 HF_MUST_USE enum hf_status hf_import_note_source(const struct hf_import *m, const char *store_id,
                                                  struct hf_error *err);
-/* Predicts such a failure as far as reading can. Changes nothing. HF_CONFLICT: the failure is certain. */
-HF_MUST_USE enum hf_status hf_import_check_lenders(const struct hf_import *m, struct hf_error *err);
+/* Predicts hf_import_note_loans before any file is written, and changes nothing. HF_CONFLICT: it is certain
+ * to fail. HF_UNKNOWN: only a write would show the permission. Any other failure: a storage cannot be read. */
+HF_MUST_USE enum hf_status hf_import_check_lenders(const struct hf_import *m, const char *store_id,
+                                                   struct hf_error *err);
 /* With is_return: creates the checkpoint objects that have been deleted since the export. */
 HF_MUST_USE enum hf_status hf_import_return_objects(struct hf_import *m, struct hf_error *err);
 /* The run that replaces a file. Its ID follows from the new content, so the note and the archive

@@ -154,6 +154,7 @@ enum hf_status hf_import_check_files(struct hf_import *m, struct hf_error *err)
         if (status != HF_OK)
             continue;
         *(there == SAME ? &m->there : &m->created) += 1;
+        m->missing += there != SAME;
         m->unwritten += there != SAME && strcmp(hf_json_text(file, "how"), "java") != 0 &&
                         !hf_import_is_result(file);
         const bool replaces_shared = there != SAME && there != ABSENT && is_shared(m, file);

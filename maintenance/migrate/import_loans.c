@@ -6,6 +6,7 @@
 #include "backends/registry.h"
 #include "base/mutant.h"
 #include "base/text.h"
+#include "gc/formats/metadata.h"
 #include "maintenance/migrate/archived_checkpoint.h"
 #include "maintenance/orphans/pending_notes.h"
 #include "maintenance/roots/borrower_notes.h"
@@ -51,6 +52,22 @@ static void add_file(void *arg, const char *uri)
     b->has_failed |= !hf_loan_set_add_snapshot(b->loans, b->target, directory);
 }
 
+/* False: the job has no such snapshot. */
+static bool add_own_directory(struct borrowing *b, const char *directory, const char *ha_file,
+                              const char *store_id)
+{
+    char snapshot[HF_GC_FILES_PATH_MAX];
+
+    if (directory[0] == '\0' || !hf_location_spell(HF_BYTES_OF_STRING(directory), snapshot))
+        return false;
+    if (strcmp(hf_location_name(snapshot), "_metadata") == 0)
+        hf_location_parent(snapshot, snapshot);
+    if (!name_target(ha_file, store_id, snapshot, b->target))
+        b->target[0] = '\0';
+    b->has_failed |= !hf_loan_set_add_snapshot(b->loans, b->target, snapshot);
+    return true;
+}
+
 /* Each directory with a file of the snapshot must lead to the target, because Flink deletes the snapshot and
  * reuses its files. `object` and `graph` are the URIs of the serialized checkpoint and the job graph, or "". */
 static enum hf_status add_snapshot(const struct hf_import *m, const char *directory,
@@ -60,17 +77,11 @@ static enum hf_status add_snapshot(const struct hf_import *m, const char *direct
     struct borrowing b = {.loans = loans};
     const struct hf_references_options options = {
         .storages = m->places, .loans = loans, .on_borrowed = add_file, .on_borrowed_arg = &b};
-    char snapshot[HF_GC_FILES_PATH_MAX];
     struct hf_references *references = NULL;
     struct hf_roots roots = {0};
 
-    if (directory[0] == '\0' || !hf_location_spell(HF_BYTES_OF_STRING(directory), snapshot))
+    if (!add_own_directory(&b, directory, hf_text_or(object, graph), store_id))
         return HF_OK;
-    if (strcmp(hf_location_name(snapshot), "_metadata") == 0)
-        hf_location_parent(snapshot, snapshot);
-    if (!name_target(hf_text_or(object, graph), store_id, snapshot, b.target))
-        b.target[0] = '\0';
-    b.has_failed |= !hf_loan_set_add_snapshot(loans, b.target, snapshot);
     hf_roots_add(&roots,
                  &(struct hf_root){.state = HF_ROOT_DECLARED, .uri = directory, .object = object});
     const enum hf_status status = hf_references_read(&roots, &options, &references, err);
@@ -79,9 +90,84 @@ static enum hf_status add_snapshot(const struct hf_import *m, const char *direct
     return b.has_failed ? hf_error_set(err, HF_NO_MEMORY, "out of memory") : status;
 }
 
-static enum hf_status find_loans(const struct hf_import *m, const char *store_id, json_t *loans,
-                                 struct hf_error *err)
+struct planned_files {
+    const struct hf_import *import;
+    struct borrowing borrowing;
+};
+
+static enum hf_status on_handle(void *borrowing, const struct hf_metadata_handle *handle)
 {
+    char uri[HF_GC_FILES_PATH_MAX];
+
+    if ((handle->kind == HF_METADATA_FILE || handle->kind == HF_METADATA_SEGMENT) &&
+        hf_location_spell(handle->path, uri))
+        add_file(borrowing, uri);
+    return HF_OK;
+}
+
+static enum hf_status on_state_file(void *arg, const struct hf_state_file *file,
+                                    struct hf_error *err)
+{
+    struct planned_files *p = arg;
+    char moved[HF_GC_FILES_PATH_MAX];
+    char uri[HF_GC_FILES_PATH_MAX];
+
+    (void)err;
+    if (hf_import_moved(p->import, file->uri, moved) &&
+        hf_location_spell(HF_BYTES_OF_STRING(moved), uri))
+        add_file(&p->borrowing, uri);
+    return HF_OK;
+}
+
+static const json_t *planned_metadata(const struct hf_import *m, const char *directory)
+{
+    char uri[HF_GC_FILES_PATH_MAX];
+    const json_t *file;
+    size_t i;
+
+    if (hf_gc_path(uri, NULL, "%s/_metadata", directory) != HF_OK)
+        return NULL;
+    json_array_foreach(json_object_get(m->plan, "files"), i, file)
+    {
+        if (strcmp(hf_json_text(file, "uri"), uri) == 0)
+            return file;
+    }
+    return NULL;
+}
+
+/* The same before the import has written its files. The serialized checkpoint and a rewritten _metadata
+ * are then only in the archive. */
+static enum hf_status add_planned_snapshot(const struct hf_import *m, const json_t *checkpoint,
+                                           const char *directory, const char *object,
+                                           const char *graph, const char *store_id, json_t *loans,
+                                           struct hf_error *err)
+{
+    struct planned_files p = {m, {.loans = loans}};
+    struct hf_completed_file completed = {.file = on_state_file, .arg = &p};
+    const json_t *metadata = planned_metadata(m, directory);
+    hf_auto_buf struct hf_buf bytes = HF_BUF(HF_ARCHIVE_FILE_BYTES_MAX);
+    enum hf_status status = HF_OK;
+
+    if (!add_own_directory(&p.borrowing, directory, hf_text_or(object, graph), store_id))
+        return HF_OK;
+    if (object[0] != '\0')
+        status = hf_archived_copy_read(&m->archive, checkpoint, &completed, err);
+    if (status == HF_OK && !completed.has_states)
+        status = metadata != NULL ? hf_import_bytes(m, metadata, &bytes, err)
+                                  : add_snapshot(m, directory, object, graph, store_id, loans, err);
+    if (status == HF_OK && bytes.size > 0) {
+        struct hf_bytes left = hf_buf_bytes(&bytes);
+        const struct hf_metadata_source source = hf_metadata_source_of(&left);
+        status = hf_metadata_read(
+            &source, &(struct hf_metadata_visitor){.arg = &p.borrowing, .handle = on_handle}, err);
+    }
+    return p.borrowing.has_failed ? hf_error_set(err, HF_NO_MEMORY, "out of memory") : status;
+}
+
+static enum hf_status find_loans(const struct hf_import *m, const char *store_id, bool is_written,
+                                 json_t *loans, struct hf_error *err)
+{
+    const char *daemon = m->target == HF_HA_HOLDFAST ? store_id : NULL;
     enum hf_status status = HF_OK;
     const json_t *job;
     size_t i;
@@ -91,37 +177,20 @@ static enum hf_status find_loans(const struct hf_import *m, const char *store_id
     json_array_foreach(json_object_get(m->plan, "jobs"), i, job)
     {
         const json_t *checkpoints = json_object_get(job, "checkpoints");
+        const char *graph = hf_json_text(hf_import_planned(m, job, "plan"), "uri");
         if (hf_export_has_ended(m->plan, job, false))
             continue;
         for (size_t k = 0; status == HF_OK && (k == 0 || k < json_array_size(checkpoints)); k++) {
             const json_t *checkpoint = json_array_get(checkpoints, k);
-            status = add_snapshot(
-                m, checkpoint != NULL ? hf_archived_directory(checkpoint) : restore_path_of(m, job),
-                hf_json_text(hf_import_planned(m, checkpoint, "entry"), "uri"),
-                hf_json_text(hf_import_planned(m, job, "plan"), "uri"),
-                m->target == HF_HA_HOLDFAST ? store_id : NULL, loans, err);
+            const char *directory =
+                checkpoint != NULL ? hf_archived_directory(checkpoint) : restore_path_of(m, job);
+            const char *object = hf_json_text(hf_import_planned(m, checkpoint, "entry"), "uri");
+            status = is_written ? add_snapshot(m, directory, object, graph, daemon, loans, err)
+                                : add_planned_snapshot(m, checkpoint, directory, object, graph,
+                                                       daemon, loans, err);
         }
     }
     return status;
-}
-
-static enum hf_status on_entry(void *is_found, const struct hf_gc_entry *entry)
-{
-    (void)entry;
-    *(bool *)is_found = true;
-    return HF_EXISTS;
-}
-
-static bool is_readable(const struct hf_import *m, const char *directory)
-{
-    char path[HF_GC_FILES_PATH_MAX];
-    struct hf_gc_files *files;
-    struct hf_error ignored;
-    bool is_found = false;
-
-    if (hf_files_by_uri_find(m->places, directory, &files, path, &ignored) == HF_OK)
-        (void)!files->ops->list(files, path, false, on_entry, &is_found, &ignored);
-    return is_found;
 }
 
 /* The import creates this directory if it is missing, and reports a failure to do so. */
@@ -163,25 +232,30 @@ static enum hf_status refuse_restore_point(void *plan, const json_t *job, const 
                         directory);
 }
 
-enum hf_status hf_import_check_lenders(const struct hf_import *m, struct hf_error *err)
+enum hf_status hf_import_check_lenders(const struct hf_import *m, const char *store_id,
+                                       struct hf_error *err)
 {
     json_auto_t *loans = json_object();
+    json_auto_t *created = json_object();
+    struct hf_error why = {0};
     const char *lender;
     json_t *unused;
 
-    enum hf_status status = hf_import_each_pointer(m->plan, refuse_restore_point, m->plan, err);
-    if (status == HF_OK)
-        status = find_loans(m, "", loans, err);
-    if (status != HF_OK)
-        return status;
+    if (hf_import_each_pointer(m->plan, refuse_restore_point, m->plan, err) != HF_OK)
+        return err->status;
+    const enum hf_status found = find_loans(m, store_id, false, loans, &why);
     json_object_foreach(loans, lender, unused)
     {
         if (check_driver(m, lender, err) != HF_OK)
             return err->status;
-        if (status == HF_OK && !is_readable(m, lender) && !is_written_to(m, lender))
-            status = hf_error_set(err, HF_UNAVAILABLE, "%.300s cannot be read from here", lender);
+        if (is_written_to(m, lender) &&
+            json_object_set_new_nocheck(created, lender, json_true()) != 0)
+            return hf_error_set(err, HF_NO_MEMORY, "out of memory");
     }
-    return status;
+    const enum hf_status status = hf_pending_notes_check(m->places, loans, created, err);
+    return status == HF_CONFLICT || found == HF_OK
+               ? status
+               : hf_error_set(err, HF_UNAVAILABLE, "%s", why.text);
 }
 
 enum hf_status hf_import_note_loans(const struct hf_import *m, const char *store_id,
@@ -191,7 +265,7 @@ enum hf_status hf_import_note_loans(const struct hf_import *m, const char *store
     struct hf_error why = {0};
 
     enum hf_status status =
-        HF_MUTANT(import_leaves_no_note) ? HF_OK : find_loans(m, store_id, loans, err);
+        HF_MUTANT(import_leaves_no_note) ? HF_OK : find_loans(m, store_id, true, loans, err);
     const enum hf_status noted = hf_pending_notes_write(m->places, loans, &why);
     if (status == HF_OK)
         status = hf_import_each_pointer(m->plan, refuse_restore_point, m->plan, err);

@@ -11,6 +11,12 @@
 HF_MUST_USE enum hf_status hf_pending_notes_write(struct hf_files_by_uri *storages, json_t *loans,
                                                   struct hf_error *err);
 
+/* Predicts that write, and changes nothing. The keys of `created`, which may be NULL, are the lenders that the
+ * caller creates first. HF_CONFLICT: a note cannot be written. HF_UNAVAILABLE: its storage cannot be read.
+ * HF_UNKNOWN: only a write would show the permission. */
+HF_MUST_USE enum hf_status hf_pending_notes_check(struct hf_files_by_uri *storages, json_t *loans,
+                                                  const json_t *created, struct hf_error *err);
+
 /* Replaces the record of an import. `export` is the manifest of the imported archive. `reason` NULL: no note is
  * pending. Without `loans`, no note can protect the jobs. */
 HF_MUST_USE enum hf_status hf_pending_notes_record(const struct hf_gc_store *store,
@@ -23,5 +29,10 @@ HF_MUST_USE enum hf_status hf_pending_notes_settle(const struct hf_gc_store *sto
                                                    struct hf_files_by_uri *storages,
                                                    const char *backend, const char *cluster,
                                                    struct hf_error *err);
+/* Predicts that call, and changes nothing. HF_UNAVAILABLE: it is certain to fail. */
+HF_MUST_USE enum hf_status hf_pending_notes_check_recorded(const struct hf_gc_store *store,
+                                                           struct hf_files_by_uri *storages,
+                                                           const char *backend, const char *cluster,
+                                                           struct hf_error *err);
 
 #endif

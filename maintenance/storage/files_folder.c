@@ -528,6 +528,25 @@ enum hf_status hf_files_folder_create(const char *path, struct hf_bytes body, mo
     return create_at(path, &content, (struct creation){mode, NULL}, err);
 }
 
+enum hf_status hf_files_folder_check_create(const char *path, struct hf_error *err)
+{
+    char directory[HF_GC_FILES_PATH_MAX];
+    hf_auto_fd int fd = -1;
+    struct stat st;
+
+    enum hf_status status = hf_gc_path(directory, err, "%s%s", path[0] == '/' ? "" : "./", path);
+    if (status != HF_OK)
+        return status;
+    do {
+        char *slash = strrchr(directory, '/');
+        slash[slash == directory] = '\0';
+    } while (lstat(directory, &st) != 0 && errno == ENOENT && strchr(directory, '/') != NULL);
+    status = hf_safe_folder(directory, &fd, err);
+    return status != HF_OK || faccessat(fd, ".", W_OK | X_OK, 0) == 0
+               ? status
+               : hf_safe_errno(err, directory);
+}
+
 static enum hf_status folder_create_from(struct hf_gc_files *files, const char *path,
                                          const struct hf_gc_content *content, struct hf_error *err)
 {

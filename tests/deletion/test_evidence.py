@@ -530,13 +530,53 @@ class Notes(Evidence):
                 self.kubernetes.add("green", JOB_B, GRAPH, flink_format.job_graph("green", claims=start), "0" * 12)
                 move = "import", "--from", "kubernetes", "--to", "holdfast", "--cluster-id", "green", "--move"
                 planned, moved = self.attempt(*move, "--dry-run"), self.attempt(*move)
-                self.assertEqual((planned.code, "holdfast undo" in moved.output), (UNAVAILABLE, False) if point in start else (0, True))
+                self.assertEqual((planned.code, "holdfast undo" in moved.output), (UNAVAILABLE, False), self.explain(""))
                 self.check(moved.code == UNAVAILABLE and "add --allow-missing-notes" in moved.output, "the move hides the missing note")
                 self.assertIn("--allow-missing-notes", planned.output)
                 self.assertNotIn(JOB_B, self.prepare("jobs", "-A", "-o", "json").output)
-                self.assertIn(JOB_B, self.prepare(*move[:-1], "--dry-run").output)
+                self.assertEqual(self.attempt(*move[:-1], "--dry-run").code, UNAVAILABLE)
+                self.assertIn(JOB_B, self.prepare(*move[:-1], "--dry-run", "--allow-missing-notes").output)
                 self.assertIn(messages.NO_NOTE, self.prepare(*move, "--allow-missing-notes").output)
                 self.assertIn(JOB_B, self.prepare("jobs", "-A", "-o", "json").output)
+
+    def test_a_dry_run_predicts_the_note_for_a_claimed_file(self):
+        for is_serialized, is_rewritten, is_blocked in itertools.product((False, True), repeat=3):
+            self.reset()
+            lent = self.lender(self.deep)
+            green = self.checkpoint(f"{self.cp1}/{JOB_B}", 3, [] if is_serialized else [lent])
+            self.kubernetes.add("green", JOB_B, GRAPH, flink_format.job_graph("green"), "0" * 12)
+            files = {"files": [self.uri(lent)]} if is_serialized else {}
+            self.kubernetes.add("green", JOB_B, 3, flink_format.completed_checkpoint(3, self.uri(green), self.clock.now_ms(), True, **files), "1" * 12)
+            copy = ["import", "--from", "kubernetes", "--to", self.zookeeper.location, "--cluster-id", "green"]
+            blocked, other = self.deep, self.cp2
+            if is_rewritten:
+                shutil.copytree(self.deep, self.cp2, dirs_exist_ok=True)
+                shutil.copytree(self.cp1, f"{self.storage.root}/cp3")
+                copy += "--rewrite", f"{self.uri(self.deep)}={self.uri(self.cp2)}", "--rewrite", f"{self.uri(self.cp1)}={self.uri(self.storage.root)}/cp3"
+                blocked, other = other, blocked
+            self.storage.write(f"{blocked if is_blocked else other}/.holdfast/borrowers", b"")
+            before = self.storage.snapshot()
+            planned = self.attempt(*copy, "--dry-run")
+            self.assertEqual(self.storage.snapshot(), before)
+            self.assertEqual([planned.code, self.attempt(*copy).code], [UNAVAILABLE if is_blocked else 0] * 2, self.explain(""))
+
+    def test_a_dry_run_cannot_check_the_permission_for_a_note_in_a_bucket(self):
+        self.reset(in_bucket=True)
+        self.store_job(self.kubernetes, "green", JOB_A, self.checkpoint(f"{self.cp1}/{JOB_A}", 3))
+        copy = "import", "--from", "kubernetes", "--to", "holdfast", "--cluster-id", "green"
+        unchecked = "not checked: the permission to write a note"
+        for options in (), ("--move",), ("-o", "json"):
+            self.assertIn(unchecked, self.prepare(*copy, *options, "--dry-run").output)
+        self.assertNotIn(unchecked, self.prepare(*copy).output)
+        self.assertNotIn(unchecked, self.prepare(*copy, "--dry-run").output)
+
+    def test_a_dry_run_of_a_move_predicts_the_missing_note_of_an_earlier_import(self):
+        next(self.each_import_without_a_note())
+        move = ("import", "--from", "kubernetes", "--to", "holdfast", "--cluster-id", "green", "--move", "--with-files",
+                "--rewrite", f"{self.uri(self.cp1)}={self.uri(self.cp2)}")
+        self.assertEqual([self.attempt(*move, "--dry-run").code, self.attempt(*move).code], [UNAVAILABLE] * 2, self.explain(""))
+        os.remove(f"{self.cp1}/.holdfast/borrowers")
+        self.assertEqual([self.attempt(*move, "--dry-run").code, self.attempt(*move).code], [0, 0], self.explain(""))
 
     def test_the_note_of_a_move_stops_a_retention_that_is_confined_to_the_checkpoints(self):
         for to, name, is_new in (self.zookeeper.location, f"{JOB_A}/chk-3", False), ("holdfast", f"{JOB_A}/chk-3", False), (self.zookeeper.location, SAVEPOINT, True):

@@ -423,6 +423,43 @@ class Users(Tree):
                                  code=0 if has_note else 8)
             self.assertEqual((bool(glob.glob(f"{far}/.holdfast/borrowers/*")), messages.NO_NOTE in result.output), (has_note, not has_note))
 
+    def test_a_dry_run_predicts_whether_the_user_may_write_the_note(self):
+        """Each case has the user, the owner and mode of the checkpoint directory, and the place and mode of Flink's `.holdfast`."""
+        for (user, owner, mode, home, home_mode, code), options in itertools.product((
+                (FLINK, FLINK, 0o755, None, 0, 0), (FLINK, FLINK, 0o555, None, 0, 8), (FLINK, 0, 0o777, None, 0, 0), (OPERATOR, FLINK, 0o775, None, 0, 8),
+                (OPERATOR, FLINK, 0o755, "b/checkpoints", 0o775, 0), (OPERATOR, FLINK, 0o775, "b/checkpoints", 0o755, 8), (OPERATOR, FLINK, 0o755, "b", 0o775, 0)),
+                ((), ("--move",))):
+            self.reset()
+            far = f"{self.storage.root}/teams/b/checkpoints"
+            self.store_job(self.kubernetes, "orders", JOB_A, self.checkpoint(f"{far}/{JOB_A}", 1))
+            if home:
+                os.mkdir(f"{self.storage.root}/teams/{home}/.holdfast")
+            give(self.storage.root, group=SHARED, directories=0o775)
+            if home:
+                os.chmod(f"{self.storage.root}/teams/{home}/.holdfast", home_mode)
+            os.chown(far, owner, SHARED)
+            os.chmod(far, mode)
+            command = "import", "--from", "kubernetes", "--kubeconfig", self.sandbox.kubeconfig, "--to", "holdfast", "--cluster-id", "orders", "--yes", *options
+            before = entries(self.storage.root)
+            self.run_as(user, *command, "--dry-run", code=code)
+            self.run_as(user, *command, "--dry-run", "--allow-missing-notes")
+            self.assertEqual(entries(self.storage.root), before)
+            self.run_as(user, *command, code=code)
+
+    def test_a_dry_run_predicts_whether_the_import_can_write_its_records(self):
+        self.store_job(self.kubernetes, "orders", JOB_A, self.checkpoint(f"{self.cp1}/{JOB_A}", 1))
+        state, archive = f"{self.sandbox.work}/state-of-flink", f"{self.sandbox.work}/orders.export"
+        self.prepare("export", archive, "--from", "kubernetes", "--cluster-id", "orders")
+        os.makedirs(f"{state}/orphans/imports")
+        for top in self.storage.root, state, archive:
+            give(top)
+        target = "--kubeconfig", self.sandbox.kubeconfig, "--to", "holdfast", "--cluster-id", "orders", "--state-dir", state, "--yes"
+        for closed, source in (f"{state}/orphans", ("--from", "kubernetes")), (f"{state}/orphans/imports", ("--from", "kubernetes", "--move")), (archive, (archive,)):
+            os.chmod(closed, 0o555)
+            for options in ("--dry-run",), ():
+                self.run_as(FLINK, "import", *source, *(target[2:] if closed == archive else target), *options, code=8)
+            os.chmod(closed, 0o755)
+
     def test_a_move_requires_the_note_that_the_user_may_not_write(self):
         self.store_job(self.kubernetes, "orders", JOB_A, self.checkpoint(f"{self.cp1}/{JOB_A}", 1))
         give(self.storage.root, group=SHARED, directories=0o775)
