@@ -440,6 +440,20 @@ static int report_copy(struct command *c, const char *result)
         "import, or name the new HA service in each cleanup and add --allow-missing-notes");
 }
 
+/* For a failure after the first file may have been written. */
+static int fail_unfinished(const struct command *c, const struct hf_error *err)
+{
+    const int code = hf_cli_fail(err);
+
+    if (c->target.import.source_metadata > 0) {
+        hf_cli_print(stderr,
+                     "The source's _metadata may already have the new paths. Repeat the "
+                     "import, or undo it.\n");
+        hf_import_target_print_undo(&c->target, stderr);
+    }
+    return code;
+}
+
 /* warning: about --move, or NULL. */
 static int import_write(struct command *c, const char *warning)
 {
@@ -466,14 +480,14 @@ static int import_write(struct command *c, const char *warning)
     t->import.created = 0; /* so far, what would be written */
     t->import.there = 0;
     if (hf_import_write_files(&t->import, &err) != HF_OK)
-        return hf_cli_fail(&err);
+        return fail_unfinished(c, &err);
     add_source_faults(c);
     if (t->cli->opt.move && t->import.fault.status != HF_OK)
         return refuse_move(c);
     if (!note_loans(c, &err))
         return refuse_without_notes(c, &err);
     if (write_metadata(c, &err) != HF_OK)
-        return hf_cli_fail(&err);
+        return fail_unfinished(c, &err);
     c->is_written = true;
     if (record_step(t, HF_IMPORT_WHOLE, &err) != HF_OK && is_recorded)
         return hf_cli_fail(&err);

@@ -110,11 +110,19 @@ bool hf_import_target_confirm(struct hf_import_target *t, const char *action, co
                               int *out_code)
 {
     char scope[HF_HA_SCOPE_SIZE];
-    const struct hf_cli_change change = {.action = action,
-                                         .count = t->import.created,
-                                         .unit = "object",
-                                         .scope = hf_ha_place_scope(t->cli, &t->place, scope),
-                                         .warnings = {warning}};
+    char replaced[256];
+
+    snprintf(replaced, sizeof replaced,
+             "the import replaces %" PRIu64
+             " _metadata file(s) that may be the source's own. Until an undo, the source's "
+             "checkpoints can then be restored only where the new paths work",
+             t->import.source_metadata);
+    const struct hf_cli_change change = {
+        .action = action,
+        .count = t->import.created,
+        .unit = "object",
+        .scope = hf_ha_place_scope(t->cli, &t->place, scope),
+        .warnings = {warning, t->import.source_metadata > 0 ? replaced : NULL}};
 
     if (t->cli->output != HF_CLI_JSON)
         print_warnings(t, t->cli->out);

@@ -106,6 +106,8 @@ struct hf_import {
     uint64_t missing;
     /* The state files, JARs and _metadata files among them. */
     uint64_t unwritten;
+    /* The _metadata files that the import replaces, and that may be the source's own. */
+    uint64_t source_metadata;
     /* Files that an undo has left, and the first import that needs one. */
     uint64_t left;
     char left_to[512];
@@ -178,7 +180,7 @@ HF_MUST_USE enum hf_status hf_import_each_pointer(const json_t *plan, hf_import_
                                                   void *arg, struct hf_error *err);
 
 /* Whether all files can be written. Changes nothing. HF_CONFLICT: another file is at
- * one of the places. HF_INVALID: only the archive says where a file goes, see `agreed`. */
+ * one of the places, or a checkpoint of the source would become unrestorable. HF_INVALID: only the archive says where a file goes, see `agreed`. */
 HF_MUST_USE enum hf_status hf_import_check_files(struct hf_import *m, struct hf_error *err);
 /* Sets `verdicts` for the state at the target. HF_CONFLICT: a checkpoint is not restorable there.
  * Storage that cannot be reached from here gives a warning in the plan. */

@@ -8,6 +8,7 @@
 #include "maintenance/migrate/import_record.h"
 #include "maintenance/migrate/import_results.h"
 #include "maintenance/roots/locations.h"
+#include "maintenance/verify/verifier.h"
 #include "gc/sweep/plan.h"
 
 #include <stdio.h>
@@ -106,19 +107,19 @@ bool hf_import_is_file(const json_t *file)
     return hf_json_text(file, "uri")[0] != '\0';
 }
 
-/* Whether the file at the target may be the source's own file, under another name that
- * works here too. */
+static const char *source_uri_of(const struct hf_import *m, const json_t *file)
+{
+    return hf_json_text(hf_import_archived(m, hf_json_int(file, "file")), "uri");
+}
+
+/* Whether the file at the target may be the source's own file, which can be read here too. */
 static bool is_shared(const struct hf_import *m, const json_t *file)
 {
-    const char *uris[] = {hf_json_text(file, "uri"),
-                          hf_json_text(hf_import_archived(m, hf_json_int(file, "file")), "uri")};
+    const char *uris[] = {hf_json_text(file, "uri"), source_uri_of(m, file)};
     struct hf_location directories[2] = {0};
     char path[HF_GC_FILES_PATH_MAX];
-    struct hf_gc_entry entry;
     bool is_known = true;
 
-    if (hf_files_by_uri_look(m->places, uris[1], &entry, NULL) != HF_OK)
-        return false;
     for (size_t i = 0; is_known && i < HF_COUNT_OF(uris); i++) {
         is_known = hf_location_spell(HF_BYTES_OF_STRING(uris[i]), path);
         if (is_known)
@@ -132,11 +133,70 @@ static bool is_shared(const struct hf_import *m, const json_t *file)
     return shared;
 }
 
+/* hf_import_verify_target would find a missing file only after the source has lost its _metadata. With
+ * state files in the archive, the import itself puts them in place. */
+static enum hf_status check_stays_restorable(const struct hf_import *m, const json_t *file,
+                                             struct hf_error *err)
+{
+    hf_auto_buf struct hf_buf bytes = HF_BUF(HF_ARCHIVE_FILE_BYTES_MAX);
+    char directory[HF_GC_FILES_PATH_MAX];
+    struct hf_verification before = {.verdict = HF_NOT_RESTORABLE};
+    struct hf_verification after;
+
+    if (json_array_size(json_object_get(m->archive.manifest, "state")) > 0)
+        return HF_OK;
+    if (hf_import_bytes(m, file, &bytes, err) != HF_OK)
+        return err->status;
+    hf_location_parent(hf_json_text(file, "uri"), directory);
+    struct hf_verifier *verifier = hf_verifier_new(m->places);
+    hf_verify_metadata_bytes(verifier, directory, hf_buf_bytes(&bytes), &after);
+    hf_verification_release(&after);
+    /* The checkpoint of an ended job may be broken already, and must not stop the import. */
+    if (after.verdict == HF_NOT_RESTORABLE) {
+        hf_verify_checkpoint(verifier, directory, &before);
+        hf_verification_release(&before);
+    }
+    hf_verifier_free(verifier);
+    if (before.verdict == HF_NOT_RESTORABLE)
+        return HF_OK;
+    return hf_error_set(err, HF_CONFLICT,
+                        "the source may use %.150s/_metadata, and with the new paths that "
+                        "checkpoint is not restorable. Copy its files, or use --with-files: %s",
+                        directory, after.reason.text);
+}
+
+/* Records how a file is written, and warns if that replaces a _metadata of the source. The record of an
+ * interrupted import shows what it has replaced. */
+static enum hf_status plan_change(struct hf_import *m, json_t *file, enum there there,
+                                  struct hf_error *err)
+{
+    const char *uri = hf_json_text(file, "uri");
+    struct hf_gc_entry entry;
+    const bool is_unchecked =
+        there == AS_IN_ARCHIVE &&
+        hf_files_by_uri_look(m->places, source_uri_of(m, file), &entry, NULL) != HF_OK;
+
+    if (there != SAME)
+        hf_import_record_set(file, there == ABSENT                       ? HF_IMPORT_MADE
+                                   : !is_unchecked && is_shared(m, file) ? HF_IMPORT_REPLACED_SHARED
+                                                                         : HF_IMPORT_REPLACED);
+    if (is_unchecked)
+        hf_import_warn(m,
+                       "%s is replaced; not checked: whether it is the source's own file, because "
+                       "%s cannot be read from here",
+                       uri, source_uri_of(m, file));
+    else if (hf_import_record_get(file) == HF_IMPORT_REPLACED_SHARED)
+        hf_import_warn(m, "%s is replaced, and the source may use it too", uri);
+    else
+        return HF_OK;
+    m->source_metadata++;
+    return there != SAME ? check_stays_restorable(m, file, err) : HF_OK;
+}
+
 enum hf_status hf_import_check_files(struct hf_import *m, struct hf_error *err)
 {
     json_t *file;
     enum there there = ABSENT;
-    bool has_warned = false;
     size_t i;
     enum hf_status status = hf_import_record_mark(m, err);
 
@@ -157,17 +217,7 @@ enum hf_status hf_import_check_files(struct hf_import *m, struct hf_error *err)
         m->missing += there != SAME;
         m->unwritten += there != SAME && strcmp(hf_json_text(file, "how"), "java") != 0 &&
                         !hf_import_is_result(file);
-        const bool replaces_shared = there != SAME && there != ABSENT && is_shared(m, file);
-        if (replaces_shared && !has_warned)
-            hf_import_warn(m,
-                           "%s is replaced, and the source may use it too. Until an undo, the "
-                           "source can then be restored only where the new paths work",
-                           hf_json_text(file, "uri"));
-        has_warned |= replaces_shared;
-        if (there != SAME)
-            hf_import_record_set(file, there == ABSENT   ? HF_IMPORT_MADE
-                                       : replaces_shared ? HF_IMPORT_REPLACED_SHARED
-                                                         : HF_IMPORT_REPLACED);
+        status = plan_change(m, file, there, err);
     }
     return status;
 }

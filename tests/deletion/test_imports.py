@@ -20,6 +20,7 @@ from tests.lib.failure import require
 #: Set HOLDFAST_KILL_STRIDE=1 to kill at every call.
 KILL_STRIDE = int(os.environ.get("HOLDFAST_KILL_STRIDE", "11"))
 HAS_RUN_SINCE = "has run since"
+REPLACES = "the import replaces"
 
 
 def is_write(request):
@@ -304,6 +305,56 @@ class Kills(ImportScenario):
         self.suspended_on_kubernetes_ha()
         result = self.prepare(*self.import_(self.kubernetes, self.daemon, "--rewrite", "s3://bkt/cp1=s3a://bkt/cp1", "--dry-run"))
         self.assertIn("_metadata is replaced, and the source may use it too", result.output)
+
+    def test_each_replaced_metadata_of_the_source_is_announced_before_the_confirmation(self):
+        for in_bucket, with_files in itertools.product((False, True), repeat=2):
+            self.reset(in_bucket=in_bucket)
+            checkpoints = [self.checkpoint(f"{self.cp1}/{job}", 1, [self.state_file(f"{self.cp1}/{job}/shared")]) for job in (JOB_A, JOB_B)]
+            for job, checkpoint in zip((JOB_A, JOB_B), checkpoints):
+                self.store_job(self.kubernetes, "orders", job, checkpoint)
+            rules = [f"{self.uri(self.cp1)}/{job}/shared={self.uri(self.cp2)}/{job}/shared" for job in (JOB_A, JOB_B)] if with_files else [
+                "s3://bkt/cp1=s3a://bkt/cp1" if in_bucket else f"file:{self.cp1}=file:{self.storage.link}/cp1"]
+            command = self.import_(self.kubernetes, self.daemon, *(f"--rewrite={rule}" for rule in rules), *["--with-files"] * with_files)
+            originals = [read(f"{each}/_metadata") for each in checkpoints]
+            results = [self.attempt(*command, "--dry-run"), self.attempt(*command, confirm=False), self.attempt(*command, "-o", "json", confirm=False)]
+            self.assertEqual([read(f"{each}/_metadata") for each in checkpoints], originals)
+            results += self.succeed(*command, "-o", "json"), self.succeed(*command)
+            for result in results:
+                self.check(f"warning: {REPLACES} 2 _metadata" in result.output, "the replacement was not announced")
+                self.assertEqual(len(set(re.findall(r"(\w+)/chk-1/_metadata is replaced", result.output))), 2, self.explain(""))
+
+    def test_the_replacement_is_announced_if_the_old_path_cannot_be_read(self):
+        """The importing host has mounted the source's volume at another path."""
+        self.suspended_on_kubernetes_ha()
+        archive = f"{self.sandbox.work}/orders.export"
+        self.prepare("export", archive, "--from", "kubernetes", "--cluster-id", "orders")
+        command = "import", archive, "--to", "holdfast", "--cluster-id", "orders", "--rewrite", f"{self.uri(self.cp1)}={self.uri(self.cp2)}", "--dry-run"
+        shutil.copytree(self.cp1, self.cp2, dirs_exist_ok=True)
+        self.assertNotIn(REPLACES, self.succeed(*command).output)
+        shutil.rmtree(self.cp1)
+        self.assertIn(REPLACES, self.succeed(*command).output)
+
+    def test_the_metadata_of_the_source_is_not_replaced_by_one_with_missing_files(self):
+        for in_bucket in False, True:
+            self.reset(in_bucket=in_bucket)
+            checkpoint, _ = self.suspended_on_kubernetes_ha()
+            os.makedirs(f"{self.cp2}/{JOB_A}")
+            command = self.import_(self.kubernetes, self.daemon, "--rewrite", f"{self.uri(self.cp1)}/{JOB_A}/shared={self.uri(self.cp2)}/{JOB_A}/shared",
+                                   "--rewrite", "s3://bkt/cp1=s3a://bkt/cp1" if in_bucket else f"file:{self.cp1}=file:{self.storage.link}/cp1")
+            codes = [self.attempt(*command, "--dry-run").code, self.attempt(*command).code]
+            self.assert_intact(checkpoint)
+            self.assertEqual(codes, [5, 5], self.explain(""))
+
+    def test_a_failure_after_the_replacement_names_the_undo(self):
+        checkpoint, _ = self.suspended_on_kubernetes_ha()
+        original = read(f"{checkpoint}/_metadata")
+        command = self.import_(self.kubernetes, self.daemon, "--rewrite", f"file:{self.cp1}=file:{self.storage.link}/cp1")
+        self.storage.write(f"{self.storage.ha_directory}/orders/checkpoints_{JOB_A}", b"")  # blocks the checkpoint object
+        failed = self.attempt(*command)
+        require(failed.code > 0 and read(f"{checkpoint}/_metadata") != original, self.explain("the import did not fail after the replacement"))
+        self.check(failed.undo_ids, "the import does not name its undo")
+        self.succeed("undo", self.undo_id(failed))
+        self.assertEqual(read(f"{checkpoint}/_metadata"), original)
 
     def test_move_that_was_killed(self):
         for number in itertools.count(1):
