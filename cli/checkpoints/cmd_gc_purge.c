@@ -84,29 +84,22 @@ static void add_held(struct hf_gc_held *sum, const struct hf_gc_held *one)
     sum->count = count;
 }
 
-struct remainder {
-    const char *job;
-    struct hf_cli_space *space;
-};
-
 static enum hf_status add_remaining(void *arg, const struct hf_gc_history *run)
 {
-    const struct remainder *r = arg;
+    struct hf_cli_space *space = arg;
 
-    if (!run->head.trash || run->marks.undone || run->marks.purged ||
-        !hf_gc_history_is_of(run, r->job))
-        return HF_OK;
-    r->space->trash_bytes += run->bytes;
-    if (run->marks.changed_ms > r->space->trashed_ms)
-        r->space->trashed_ms = run->marks.changed_ms;
+    space->trash_bytes += run->bytes;
+    if (run->files > 0 && run->marks.changed_ms > space->trashed_ms)
+        space->trashed_ms = run->marks.changed_ms;
     return HF_OK;
 }
 
-static enum hf_status count_remaining(void *space, const struct hf_gc_runs *runs,
+static enum hf_status count_remaining(void *arg, const struct hf_gc_runs *runs,
                                       struct hf_error *err)
 {
-    return hf_gc_history_list(&runs->target->store, HF_GC_SUMS, add_remaining,
-                              &(struct remainder){runs->job, space}, err);
+    const struct hf_gc_history_filter filter = {.job = runs->job, .has_trash = true};
+
+    return hf_gc_history_measure(&runs->target->store, &filter, add_remaining, arg, err);
 }
 
 static void print_result(struct hf_cli *cli, const struct hf_gc_runs *runs, const json_t *nested,
@@ -158,7 +151,7 @@ static enum hf_status purge_directory(void *arg, const struct hf_gc_runs *runs,
         if (json_is_true(due))
             status = hf_gc_store_open(store, err);
         else
-            one.mode = HF_GC_ESTIMATE;
+            one.mode = HF_GC_COUNT;
     }
     if (status == HF_OK)
         status = hf_gc_history_purge(store, &one, err);
@@ -219,17 +212,16 @@ static enum hf_status count(struct hf_gc_purging *p, struct hf_cli_number older_
     bool has_source = hf_cli_daemon_is_source(cli) || hf_cli_stock_ha_is_source(cli);
 
     p->roots = (struct hf_roots_loader){load_roots, &p->loading};
-    p->pass = (struct pass){
-        .request = {.id = runs->id,
-                    .job = runs->job,
-                    .sources = {.roots = &p->roots,
-                                .storages = &evidence->storages,
-                                .cache = evidence->cache,
-                                .registrations = hf_gc_registrations(cli)},
-                    .mode = cli->opt.yes && !cli->opt.dry_run ? HF_GC_ESTIMATE : HF_GC_COUNT,
-                    .now_ms = hf_clock_wall_ms(),
-                    .older_ms = hf_cli_number_or(older_than, HF_CLI_PURGE_MS)},
-        .due = json_object()};
+    p->pass = (struct pass){.request = {.id = runs->id,
+                                        .job = runs->job,
+                                        .sources = {.roots = &p->roots,
+                                                    .storages = &evidence->storages,
+                                                    .cache = evidence->cache,
+                                                    .registrations = hf_gc_registrations(cli)},
+                                        .mode = HF_GC_COUNT,
+                                        .now_ms = hf_clock_wall_ms(),
+                                        .older_ms = hf_cli_number_or(older_than, HF_CLI_PURGE_MS)},
+                            .due = json_object()};
     if (runs->id != NULL && !older_than.given)
         p->pass.request.now_ms = UINT64_MAX; /* any age */
     enum hf_status status = hf_gc_runs_each(cli, runs, p->nested, purge_directory, &p->pass, err);

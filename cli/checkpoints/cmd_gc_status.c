@@ -140,31 +140,21 @@ static int daemon_status(struct hf_cli *cli, const struct hf_gc_scope *scope)
     return hf_cli_list_print(cli, &jobs, answer, "jobs", "the daemon collects garbage for no job");
 }
 
-struct listing {
-    const struct hf_gc_runs *runs;
-    json_t *list;
-};
-
-static enum hf_status on_status(void *arg, const struct hf_gc_history *plan)
+static enum hf_status on_status(void *list, const struct hf_gc_history *plan)
 {
-    const struct listing *listing = arg;
-    const struct hf_gc_runs *runs = listing->runs;
-
-    if (!hf_gc_history_is_of(plan, runs->job) ||
-        (runs->id != NULL && strcmp(plan->id, runs->id) != 0))
-        return HF_OK;
     json_array_append_new(
-        listing->list, json_pack("{s:s, s:s, s:s, s:I, s:I, s:b, s:s}", "id", plan->id, "state",
-                                 plan->state, "created", plan->head.created, "files",
-                                 (json_int_t)plan->files, "bytes", (json_int_t)plan->bytes, "trash",
-                                 plan->head.trash, "folder", hf_text_or(plan->head.roots[0], "/")));
+        list, json_pack("{s:s, s:s, s:s, s:I, s:I, s:b, s:s}", "id", plan->id, "state", plan->state,
+                        "created", plan->head.created, "files", (json_int_t)plan->files, "bytes",
+                        (json_int_t)plan->bytes, "trash", plan->head.trash, "folder",
+                        hf_text_or(plan->head.roots[0], "/")));
     return HF_OK;
 }
 
 static enum hf_status list_runs(void *list, const struct hf_gc_runs *runs, struct hf_error *err)
 {
-    return hf_gc_history_list(&runs->target->store, HF_GC_SUMS, on_status,
-                              &(struct listing){runs, list}, err);
+    const struct hf_gc_history_filter filter = {.id = runs->id, .job = runs->job};
+
+    return hf_gc_history_measure(&runs->target->store, &filter, on_status, list, err);
 }
 
 static const char *how_cell(const json_t *plan, char *out)
@@ -230,7 +220,8 @@ const struct hf_cli_command hf_command_gc_status = {
     .description =
         "Without a directory, shows the daemon's GC policy and the last sweep of each job. With a "
         "directory or a run ID, lists the recorded runs at any depth and whether they were undone "
-        "or purged.",
+        "or purged. FILES and BYTES show what a run has in the trash, or without a trash, what it "
+        "removed.",
     .run = run_gc_status,
     .options = HF_CLI_DAEMON "namespace no-headers config state-dir job-folder folder ha-folder",
     .outputs = "wide json name",

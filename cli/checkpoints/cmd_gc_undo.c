@@ -18,8 +18,7 @@ static enum hf_status undo_run(struct hf_cli *cli, const struct hf_gc_runs *runs
     if (status == HF_OK && !cli->opt.dry_run)
         status = hf_gc_store_open(store, err);
     if (status == HF_OK)
-        status = hf_gc_history_undo(store, others, runs->id,
-                                    cli->opt.dry_run ? HF_GC_COUNT : HF_GC_ESTIMATE, out, err);
+        status = hf_gc_history_undo(store, others, runs->id, HF_GC_COUNT, out, err);
     if (status != HF_OK)
         return status;
     const struct hf_cli_change change = {.action = "Restore from the trash",

@@ -170,6 +170,10 @@ static enum hf_status delete_file(struct applying *a, const struct hf_gc_plan_en
         return status;
     if (need.kind != HF_NOT_NEEDED)
         return keep_needed(a, &item, &need);
+    /* A bucket confirms the deletion of a missing object, which the CLI would report as freed. */
+    if (item.check == HF_GC_CHECK_NOTHING && !a->head.trash && a->files->ops->flat &&
+        !a->apply->store->guarded)
+        item.check = HF_GC_CHECK_EXISTS;
     snprintf(item.reason, sizeof item.reason, "%s", entry->reason);
     if (a->head.trash)
         status = hf_gc_store_trash(a->head.roots[entry->root], a->head.inside, a->apply->id,
@@ -309,7 +313,7 @@ enum hf_status hf_gc_apply(const struct hf_gc_apply *apply, struct hf_gc_done *d
         .done = done,
         .err = err,
     };
-    char count[48];
+    char count[64];
 
     memset(done, 0, sizeof *done);
     enum hf_status status = hf_gc_plan_read(store, apply->id, &a.head, find_metadata, &a, err);
@@ -328,7 +332,8 @@ enum hf_status hf_gc_apply(const struct hf_gc_apply *apply, struct hf_gc_done *d
         return status;
     if (a.head.job_has_ended)
         remove_job(&a);
-    snprintf(count, sizeof count, "{\"files\":%" PRIu64 "}\n", done->files);
+    snprintf(count, sizeof count, "{\"files\":%" PRIu64 ",\"bytes\":%" PRIu64 "}\n", done->files,
+             done->bytes);
     return set_mark(&a, "done", count);
 }
 

@@ -87,50 +87,6 @@ static bool is_unusable(enum hf_status status)
     return status == HF_CORRUPT || status == HF_NOT_FOUND;
 }
 
-struct listing {
-    struct hf_gc_store *store;
-    enum hf_gc_history_depth depth;
-    hf_gc_history_visit visit;
-    void *arg;
-    struct hf_concurrent_lock visiting;
-    enum hf_status stopped; /* by the visitor */
-    struct hf_error denied; /* the first plan that is closed to this user */
-};
-
-static enum hf_status list_one(void *arg, const char *id, struct hf_error *err)
-{
-    struct listing *l = arg;
-    struct hf_gc_history run;
-    struct hf_error why = {0};
-    enum hf_status status = hf_gc_history_read(l->store, id, l->depth, &run, &why);
-
-    if (status != HF_OK && l->store->files->ops->access != NULL && hf_storage_is_denial(&why)) {
-        if (l->denied.status == HF_OK)
-            l->denied = why;
-        return HF_OK;
-    }
-    if (status != HF_OK)
-        return is_unusable(status) || !hf_gc_store_is_remote(l->store)
-                   ? HF_OK
-                   : hf_error_set(err, status, "%s", why.text);
-    hf_concurrent_lock(&l->visiting);
-    if (l->stopped == HF_OK)
-        l->stopped = l->visit(l->arg, &run);
-    hf_concurrent_unlock(&l->visiting);
-    return l->stopped;
-}
-
-enum hf_status hf_gc_history_list(struct hf_gc_store *store, enum hf_gc_history_depth depth,
-                                  hf_gc_history_visit visit, void *arg, struct hf_error *err)
-{
-    struct listing listing = {.store = store, .depth = depth, .visit = visit, .arg = arg};
-
-    enum hf_status status = hf_gc_plan_each(store, UINT64_MAX, list_one, &listing, err);
-    return status == HF_OK && depth == HF_GC_ALL_HEADS && listing.denied.status != HF_OK
-               ? hf_error_set(err, listing.denied.status, "%s", listing.denied.text)
-               : status;
-}
-
 /* ---------------------------------------------------------------------------- the walk */
 
 struct walk {
@@ -257,15 +213,6 @@ static enum hf_status on_result(void *arg, const struct hf_gc_batched *item, enu
         json_pack("{s:s, s:s, s:s}", "action", "undo", "plan", w->run.id, "path", item->to), err);
 }
 
-static enum hf_status count_file(struct walk *w, const struct hf_gc_batched *item)
-{
-    if (w->mode == HF_GC_COUNT || strcmp(w->run.state, "done") != 0)
-        return locate(w, item);
-    w->result.files++;
-    w->result.bytes += item->size;
-    return HF_OK;
-}
-
 static enum hf_status on_entry(void *arg, const struct hf_gc_plan_entry *entry)
 {
     struct walk *w = arg;
@@ -297,8 +244,7 @@ static enum hf_status on_entry(void *arg, const struct hf_gc_plan_entry *entry)
         .size = entry->size,
         .written_ms = w->is_second_pass ? entry->modified_ms : 0,
         .check = w->is_purge ? HF_GC_CHECK_EXISTS : HF_GC_CHECK_NOTHING};
-    return w->mode == HF_GC_PERFORM ? hf_gc_batch_add(w->batch, &item, w->err)
-                                    : count_file(w, &item);
+    return w->mode == HF_GC_PERFORM ? hf_gc_batch_add(w->batch, &item, w->err) : locate(w, &item);
 }
 
 static enum hf_status walk_pass(struct walk *w)
@@ -352,8 +298,6 @@ static enum hf_status check_server(struct hf_gc_store *store, const struct hf_gc
                         recorded[0] != '\0' ? recorded : "another server or has lost its trash");
 }
 
-/* ---------------------------------------------------------------------------- undo */
-
 /* A changelog directory can be on another file system, with its own trash. Without its files, the undo
  * would restore checkpoints that look complete. */
 static enum hf_status check_mounts(const struct hf_gc_store *store, const struct hf_gc_history *run,
@@ -369,6 +313,105 @@ static enum hf_status check_mounts(const struct hf_gc_store *store, const struct
     }
     return HF_OK;
 }
+
+/* ---------------------------------------------------------------------------- listing */
+
+static bool has_trash(const struct hf_gc_history *run)
+{
+    return run->head.trash && !run->marks.undone && !run->marks.purged;
+}
+
+/* A planned file may have vanished before the run reached it, or may have been put back since.
+ * False: a part of the trash cannot be read from here. */
+static bool take_trash_sums(struct hf_gc_store *store, struct hf_gc_history *run)
+{
+    struct hf_error why = {0};
+    struct walk w = {
+        .store = store, .run = *run, .mode = HF_GC_COUNT, .is_purge = true, .err = &why};
+
+    if (check_mounts(store, run, &why) != HF_OK || walk_pass(&w) != HF_OK || w.unreachable > 0 ||
+        (w.result.files == 0 && check_server(store, run, &why) != HF_OK))
+        return false;
+    run->files = w.result.files;
+    run->bytes = w.result.bytes;
+    return true;
+}
+
+/* Older versions record no bytes, so their plan is the only source of two figures that agree. */
+static void take_recorded_sums(const struct hf_gc_store *store, struct hf_gc_history *run)
+{
+    json_auto_t *done = run->marks.done ? hf_gc_plan_get_mark(store, run->id, "done") : NULL;
+
+    if (!json_is_integer(json_object_get(done, "bytes")))
+        return;
+    run->files = (uint64_t)hf_json_int(done, "files");
+    run->bytes = (uint64_t)hf_json_int(done, "bytes");
+}
+
+struct listing {
+    struct hf_gc_store *store;
+    enum hf_gc_history_depth depth;
+    const struct hf_gc_history_filter *measured; /* NULL: all plans, as they are */
+    hf_gc_history_visit visit;
+    void *arg;
+    struct hf_concurrent_lock visiting;
+    enum hf_status stopped; /* by the visitor */
+    struct hf_error denied; /* the first plan that is closed to this user */
+};
+
+static enum hf_status list_one(void *arg, const char *id, struct hf_error *err)
+{
+    struct listing *l = arg;
+    struct hf_gc_history run;
+    struct hf_error why = {0};
+    const struct hf_gc_history_filter *filter = l->measured;
+
+    if (filter != NULL && filter->id != NULL && strcmp(id, filter->id) != 0)
+        return HF_OK;
+    enum hf_status status = hf_gc_history_read(l->store, id, l->depth, &run, &why);
+    if (status != HF_OK && l->store->files->ops->access != NULL && hf_storage_is_denial(&why)) {
+        if (l->denied.status == HF_OK)
+            l->denied = why;
+        return HF_OK;
+    }
+    if (status != HF_OK)
+        return is_unusable(status) || !hf_gc_store_is_remote(l->store)
+                   ? HF_OK
+                   : hf_error_set(err, status, "%s", why.text);
+    if (filter != NULL &&
+        (!hf_gc_history_is_of(&run, filter->job) || (filter->has_trash && !has_trash(&run))))
+        return HF_OK;
+    if (filter != NULL && !(has_trash(&run) && take_trash_sums(l->store, &run)))
+        take_recorded_sums(l->store, &run);
+    hf_concurrent_lock(&l->visiting);
+    if (l->stopped == HF_OK)
+        l->stopped = l->visit(l->arg, &run);
+    hf_concurrent_unlock(&l->visiting);
+    return l->stopped;
+}
+
+enum hf_status hf_gc_history_list(struct hf_gc_store *store, enum hf_gc_history_depth depth,
+                                  hf_gc_history_visit visit, void *arg, struct hf_error *err)
+{
+    struct listing listing = {.store = store, .depth = depth, .visit = visit, .arg = arg};
+
+    enum hf_status status = hf_gc_plan_each(store, UINT64_MAX, list_one, &listing, err);
+    return status == HF_OK && depth == HF_GC_ALL_HEADS && listing.denied.status != HF_OK
+               ? hf_error_set(err, listing.denied.status, "%s", listing.denied.text)
+               : status;
+}
+
+enum hf_status hf_gc_history_measure(struct hf_gc_store *store,
+                                     const struct hf_gc_history_filter *filter,
+                                     hf_gc_history_visit visit, void *arg, struct hf_error *err)
+{
+    struct listing listing = {
+        .store = store, .depth = HF_GC_SUMS, .measured = filter, .visit = visit, .arg = arg};
+
+    return hf_gc_plan_each(store, UINT64_MAX, list_one, &listing, err);
+}
+
+/* ---------------------------------------------------------------------------- undo */
 
 static enum hf_status read_for_undo(struct hf_gc_store *store, const char *id,
                                     struct hf_gc_history *run, struct hf_error *err)

@@ -14,7 +14,7 @@ struct hf_gc_history {
     struct hf_gc_plan_state marks;
     /* "interrupted", "done", "undone", "purging" or "purged". */
     const char *state;
-    /* Only with HF_GC_SUMS. */
+    /* Only with HF_GC_SUMS, which counts the planned files, and from hf_gc_history_measure. */
     bool has_metadata;
     uint64_t files;
     uint64_t bytes;
@@ -34,6 +34,20 @@ HF_MUST_USE enum hf_status hf_gc_history_list(struct hf_gc_store *store,
                                               hf_gc_history_visit visit, void *arg,
                                               struct hf_error *err);
 
+struct hf_gc_history_filter {
+    /* NULL: any. */
+    const char *id;
+    const char *job;
+    /* Only the runs with a trash that is neither undone nor purged. */
+    bool has_trash;
+};
+/* Lists runs for a report. `files` and `bytes` are what a run still has in the trash. For a run without a
+ * trash, or one whose trash cannot be read from here, they are what it has moved or deleted, or else planned. */
+HF_MUST_USE enum hf_status hf_gc_history_measure(struct hf_gc_store *store,
+                                                 const struct hf_gc_history_filter *filter,
+                                                 hf_gc_history_visit visit, void *arg,
+                                                 struct hf_error *err);
+
 /* Calls `visit` with the store of each directory above `path`, whether or not it exists. */
 void hf_gc_history_each_store(struct hf_gc_files *files, const char *path,
                               void (*visit)(void *arg, const char *directory,
@@ -52,8 +66,6 @@ enum hf_gc_history_mode {
     HF_GC_PERFORM,
     /* Counts the files in the trash, and writes nothing. */
     HF_GC_COUNT,
-    /* The same, but assumes without a request that a completed run has moved all of its files. */
-    HF_GC_ESTIMATE,
 };
 
 struct hf_gc_undone {

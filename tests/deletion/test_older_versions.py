@@ -47,7 +47,10 @@ class Runs(OlderData):
     def assert_listed_as_recorded(self):
         if self.answers:
             keys = "id", "created", "files", "bytes", "trash"
-            self.check(members(self.runs(), *keys) == members(self.answers["status"]["plans"], *keys), f"the release reported {self.answers}")
+            # For an interrupted run, earlier releases also counted the files that it had not moved.
+            moved = {"files": len(self.removed), "bytes": sum(map(len, self.removed.values()))}
+            recorded = [{**run, **moved} if run["state"] == "interrupted" else run for run in self.answers["status"]["plans"]]
+            self.check(members(self.runs(), *keys) == members(recorded, *keys), f"the release reported {self.answers}")
 
     def test_a_run_is_listed_and_undone(self):
         for run in self.each("directory", "bucket", "interrupted", "checkpoint", "retention"):

@@ -1,6 +1,8 @@
 """An undo restores everything or fails, a purge empties only its own trash, and exit code 0 means that the change was made."""
 import copy
+import glob
 import itertools
+import json
 import os
 import re
 import shutil
@@ -10,6 +12,7 @@ from tests.deletion.clock import DAY, HOUR
 from tests.deletion.ha_store import GRAPH, Pointer
 from tests.deletion.programs import Fault
 from tests.deletion.scenario import JOB_A, JOB_B, PluginJob, Scenario
+from tests.deletion.storage import read
 from tests.lib.failure import require
 
 
@@ -362,6 +365,72 @@ class Trash(TrashScenario):
             if not purge.fault_hit:
                 break
         require(number > 1, "the purge was never killed")
+
+
+class Figures(TrashScenario):
+    """Each file of the plans has 36 bytes."""
+
+    def sweep_while_a_file_vanishes(self, *options):
+        garbage = self.add_garbage()
+        command = "gc", "run", "--job-folder", self.uri(self.job_directory), *options
+        if not self.storage.is_remote:
+            return self.run_paused(command, Fault("stop", 1, "rename"), lambda: os.remove(garbage[0]))
+
+        def remove_once_planned(_):
+            plans = glob.glob(f"{self.sandbox.state_directory('alice')}/**/plans/*/plan", recursive=True, include_hidden=True)
+            if os.path.exists(garbage[0]) and any(os.path.basename(garbage[0]).encode() in read(plan) for plan in plans):
+                os.remove(garbage[0])
+
+        self.sandbox.bucket.server.before_request = remove_once_planned
+        try:
+            result = self.prepare(*command)
+        finally:
+            self.sandbox.bucket.server.before_request = None
+        require(": 3 files (108 B)" in result.output, self.explain("the file vanished before it was planned"))
+        return result
+
+    def status(self):
+        runs = json.loads(self.prepare("gc", "status", "--folder", self.uri(self.cp1), "-o", "json").output)["plans"]
+        return [(run["files"], run["bytes"]) for run in runs]
+
+    def assert_reported(self, run, files, size):
+        """The ways to empty the trash agree with `gc status`."""
+        self.assertEqual(self.status(), [(files, size)], self.explain(""))
+        self.assertIn(f"holds {size} B ", self.prepare("gc", "purge", "--folder", self.uri(self.cp1)).output)
+        self.storage.snapshot()  # gives the plan its simulated modification time
+        self.clock.advance(wall=8 * DAY)
+        summary = rf": {files} files? \({size} B\)"
+        self.assertRegex(self.attempt("prune", self.uri(self.cp1), "--holdfast", "--dry-run", user="bob").output, f"Delete permanently{summary}")
+        purged = self.prepare("gc", "purge", run, "--folder", self.uri(self.cp1)).output
+        self.assertRegex(purged, f"Delete permanently{summary}")
+        self.assertRegex(purged, f"(Freed|Deleted) {size} B")
+
+    def test_a_file_that_has_vanished_is_not_counted(self):
+        for in_bucket in False, True:
+            self.reset(in_bucket=in_bucket)
+            self.assert_reported(self.undo_id(self.sweep_while_a_file_vanishes()), 2, 72)
+            self.assertEqual(self.status(), [(2, 72)])
+
+    def test_an_undo_does_not_announce_a_file_that_has_vanished(self):
+        for in_bucket in False, True:
+            self.reset(in_bucket=in_bucket)
+            self.assertIn("from the trash: 2 files (72 B)", self.prepare("undo", self.undo_id(self.sweep_while_a_file_vanishes())).output)
+            self.assertEqual(self.status(), [(2, 72)])
+
+    def test_a_permanent_deletion_does_not_free_a_file_that_has_vanished(self):
+        self.reset(in_bucket=True)
+        self.assertRegex(self.sweep_while_a_file_vanishes("--delete").output, "(Freed|Deleted) 72 B")
+        self.assertEqual(self.status(), [(2, 72)])
+
+    def test_a_file_that_was_recovered_is_not_counted(self):
+        for in_bucket in False, True:
+            self.reset(in_bucket=in_bucket)
+            garbage = self.add_garbage()
+            run = self.undo_id(self.prepare("gc", "run", "--job-folder", self.uri(self.job_directory)))
+            checkpoint = self.checkpoint(self.job_directory, 9, garbage[:1])
+            self.prepare("recover", JOB_A, "--storage", self.uri(self.cp1), "--yes")
+            self.assert_intact(checkpoint)
+            self.assert_reported(run, 2, 72)
 
 
 class NoChange(TrashScenario):

@@ -286,7 +286,7 @@ class Folders(Base):
         left = len(self.tree()) - 1
         self.assertTrue(0 < left <= 37, left)
         first, = json.loads(self.gc("status", "-o", "json"))["plans"]
-        self.assertEqual((first["state"], first["files"]), ("interrupted", 40))
+        self.assertEqual((first["state"], first["files"]), ("interrupted", 40 - left))
         second = self.run_gc()
         self.assertEqual(second["files"], left)
         self.assertEqual(len(self.tree()), 1)
