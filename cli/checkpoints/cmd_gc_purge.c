@@ -84,13 +84,23 @@ static void add_held(struct hf_gc_held *sum, const struct hf_gc_held *one)
     sum->count = count;
 }
 
+struct remainder {
+    /* NULL unless the purge has kept a run for a job. */
+    const struct hf_gc_purge *blocked;
+    struct hf_cli_space *space;
+};
+
 static enum hf_status add_remaining(void *arg, const struct hf_gc_history *run)
 {
-    struct hf_cli_space *space = arg;
+    const struct remainder *r = arg;
 
-    space->trash_bytes += run->bytes;
-    if (run->files > 0 && run->marks.changed_ms > space->trashed_ms)
-        space->trashed_ms = run->marks.changed_ms;
+    if (r->blocked != NULL && hf_gc_purge_selects(r->blocked, run)) {
+        r->space->held_bytes += run->bytes;
+        return HF_OK;
+    }
+    r->space->trash_bytes += run->bytes;
+    if (run->files > 0 && run->marks.changed_ms > r->space->trashed_ms)
+        r->space->trashed_ms = run->marks.changed_ms;
     return HF_OK;
 }
 
@@ -103,7 +113,7 @@ static enum hf_status count_remaining(void *arg, const struct hf_gc_runs *runs,
 }
 
 static void print_result(struct hf_cli *cli, const struct hf_gc_runs *runs, const json_t *nested,
-                         const struct hf_gc_purge *purge)
+                         const struct hf_gc_purge *request, const struct hf_gc_purge *purge)
 {
     char arguments[HF_CLI_TRASH_ARGUMENTS_SIZE];
     struct hf_cli_space space = {
@@ -111,15 +121,12 @@ static void print_result(struct hf_cli *cli, const struct hf_gc_runs *runs, cons
         .files = runs->target->store.files,
         .purge_arguments = hf_cli_trash_arguments(cli, runs->job != NULL ? "job-folder" : "folder",
                                                   runs->folder, arguments)};
+    struct remainder remainder = {purge->needed.count + purge->unknown.count > 0 ? request : NULL,
+                                  &space};
     struct hf_error err = {0};
 
-    if (hf_gc_runs_each(cli, runs, nested, count_remaining, &space, &err) != HF_OK)
+    if (hf_gc_runs_each(cli, runs, nested, count_remaining, &remainder, &err) != HF_OK)
         hf_cli_warn("not checked: what remains in the trash: %s", err.text);
-    space.is_held = purge->needed.count + purge->unknown.count > 0 &&
-                    hf_gc_run_argument(cli) == NULL &&
-                    space.trashed_ms + (cli->opt.older_than.given ? cli->opt.older_than.value
-                                                                  : HF_CLI_PURGE_MS) <=
-                        hf_clock_wall_ms();
     hf_cli_print(cli->out, "permanently deleted %" PRIu64 " file(s) of %" PRIu64 " run(s)\n",
                  purge->files, purge->plans);
     hf_cli_space_print(cli, &space);
@@ -304,7 +311,7 @@ static int purge_runs(struct hf_cli *cli, struct hf_gc_purging *p)
     }
     enum hf_status status = hf_gc_purging_perform(p, &err);
     if (status == HF_OK || sum->files > 0)
-        print_result(cli, &p->runs, p->nested, sum);
+        print_result(cli, &p->runs, p->nested, &p->pass.request, sum);
     return status != HF_OK ? hf_cli_end(status, &err) : hf_gc_purging_end(p);
 }
 

@@ -25,12 +25,14 @@ static struct hf_files_retention retention_of(const struct hf_cli_space *space)
     return all;
 }
 
+static uint64_t purge_ms(const struct hf_cli_space *space)
+{
+    return (space->trashed_ms != 0 ? space->trashed_ms : hf_clock_wall_ms()) + HF_CLI_PURGE_MS;
+}
+
 static const char *purge_date(const struct hf_cli_space *space, char out[DATE_SIZE])
 {
-    uint64_t trashed_ms = space->trashed_ms != 0 ? space->trashed_ms : hf_clock_wall_ms();
-
-    hf_date_text(trashed_ms + HF_CLI_PURGE_MS, HF_DATE_RFC3339, out, DATE_SIZE);
-    return out;
+    return hf_date_text(purge_ms(space), HF_DATE_RFC3339, out, DATE_SIZE);
 }
 
 const char *hf_cli_trash_arguments(const struct hf_cli *cli, const char *option, const char *folder,
@@ -81,15 +83,18 @@ void hf_cli_space_print(struct hf_cli *cli, const struct hf_cli_space *space)
                      bytes);
         break;
     }
-    if (space->trash_bytes > 0 && space->is_held) {
+    if (space->held_bytes > 0)
         hf_cli_print(cli->out, " The trash still holds %s, which cannot be purged yet.",
-                     hf_cli_bytes((json_int_t)space->trash_bytes, bytes));
-    } else if (space->trash_bytes > 0) {
-        hf_cli_print(cli->out, " The trash holds %s until you run ",
+                     hf_cli_bytes((json_int_t)space->held_bytes, bytes));
+    if (space->trash_bytes > 0) {
+        hf_cli_print(cli->out, " The trash holds %s%s until you run ",
+                     space->held_bytes > 0 ? "another " : "",
                      hf_cli_bytes((json_int_t)space->trash_bytes, bytes));
         hf_cli_purge_command_print(cli, space->purge_arguments);
-        hf_cli_print(cli->out, ", which keeps it until %s unless you add `--older-than 0s`.",
-                     purge_date(space, date));
+        if (purge_ms(space) > hf_clock_wall_ms())
+            hf_cli_print(cli->out, ", which keeps it until %s unless you add `--older-than 0s`",
+                         purge_date(space, date));
+        hf_cli_print(cli->out, ".");
     }
     if (space->archive_bytes > 0)
         hf_cli_print(cli->out, " The local archive holds %s until you delete it.",

@@ -19,8 +19,8 @@ struct hf_cli_space {
     const char *purge_arguments;
     /* When the last of those entered the trash; 0: now. */
     uint64_t trashed_ms;
-    /* A purge has kept them for another reason than their age. */
-    bool is_held;
+    /* Further bytes in the trash, which a purge has kept for another reason than their age. */
+    uint64_t held_bytes;
     /* Saved in a local archive for the undo, which stays until the user deletes it. */
     uint64_t archive_bytes;
 };

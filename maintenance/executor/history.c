@@ -763,6 +763,18 @@ static bool has_suffix(const char *text, const char *suffix)
     return size >= strlen(suffix) && strcmp(text + size - strlen(suffix), suffix) == 0;
 }
 
+static bool selects_id(const struct hf_gc_purge *purge, const char *id)
+{
+    return (purge->id == NULL || strcmp(id, purge->id) == 0) &&
+           (purge->suffix == NULL || has_suffix(id, purge->suffix));
+}
+
+bool hf_gc_purge_selects(const struct hf_gc_purge *purge, const struct hf_gc_history *run)
+{
+    return selects_id(purge, run->id) && hf_gc_history_is_of(run, purge->job) &&
+           is_due(purge, &run->marks);
+}
+
 static enum hf_status skip_foreign(struct hf_gc_purge *purge, struct hf_error *err)
 {
     err->status = HF_CONFLICT;
@@ -804,8 +816,7 @@ static enum hf_status purge_one(void *arg, const char *id, struct hf_error *err)
 
     if (HF_MUTANT(purge_ignores_dry_run))
         w.mode = HF_GC_PERFORM;
-    if ((purge->id != NULL && strcmp(id, purge->id) != 0) ||
-        (purge->suffix != NULL && !has_suffix(id, purge->suffix)))
+    if (!selects_id(purge, id))
         return HF_OK;
     enum hf_status status = hf_gc_plan_state(p->store, id, true, &local, err);
     if (status != HF_OK || (local.is_local && !is_due(purge, &local)))

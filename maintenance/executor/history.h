@@ -132,6 +132,8 @@ struct hf_gc_purge {
     uint64_t files;
     uint64_t bytes;
 };
+/* Whether the purge covers this run, and the run is old enough. */
+bool hf_gc_purge_selects(const struct hf_gc_purge *purge, const struct hf_gc_history *run);
 /* Deletes the trash of all plans whose folder was last changed `older_ms` before
  * `now_ms`. Without `id` and `suffix`, it also deletes the files of that age in `replaced`.
  * This cannot be undone. */

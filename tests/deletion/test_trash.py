@@ -174,6 +174,22 @@ class NeededTrash(TrashScenario):
         job.register(checkpoint)
         self.check(self.holdfast("gc", "purge", run).code == 0, "the purge failed")
 
+    def test_a_blocked_purge_promises_no_date(self):
+        needed, held = self.sweep()
+        PluginJob(self, "late", JOB_B, self.cp2).complete(9, needed[:1])
+        for days in 0, 8:
+            self.wait(days * DAY)
+            for selection in (held,), ("--folder", self.cp1, "--older-than", "0s"):
+                self.assertIn("\nFreed 0 B. The trash still holds 108 B, which cannot be purged yet.\n", self.holdfast("gc", "purge", *selection).output)
+        self.sweep()
+        self.assertRegex(self.holdfast("gc", "purge", held).output, "holds 108 B, which cannot .* holds another 144 B until .* keeps it until")
+
+    def test_a_purge_prints_no_date_that_has_passed(self):
+        (_, first), _ = self.sweep(), self.sweep()
+        self.wait(8 * DAY)
+        for selection in ("--folder", self.cp1, "--older-than", "30d"), (first,):
+            self.assertRegex(self.prepare("gc", "purge", *selection).output, r"`holdfast gc purge [^`]*`\.\n")
+
     def test_a_purge_deletes_the_other_runs(self):
         needed, held = self.sweep()
         self.sweep()
