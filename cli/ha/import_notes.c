@@ -49,6 +49,16 @@ enum hf_status hf_import_note_mark(const char *note, const char *mark, struct hf
                                                               : status;
 }
 
+enum hf_status hf_import_note_unmark(const char *note, const char *mark, struct hf_error *err)
+{
+    char path[HF_GC_FILES_PATH_MAX];
+    enum hf_status status = hf_gc_path(path, err, "%s/%s", note, mark);
+
+    return status == HF_OK && hf_import_note_has(note, mark) && unlink(path) != 0
+               ? hf_safe_errno(err, path)
+               : status;
+}
+
 const char *hf_import_id_of_source(const json_t *manifest)
 {
     const char *reason = json_string_value(json_array_get(json_object_get(manifest, "reasons"), 0));

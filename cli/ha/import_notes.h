@@ -25,10 +25,13 @@ void hf_import_home_of(const struct hf_cli *cli, const struct hf_ha_place *place
  *   moved      it has finished
  *   returned   an undo has restored the source
  *   undone     the undo has finished
- *   reverted   and it has left no file for another import */
+ *   reverted   and it has left no file for another import
+ *   unnoted    but it must be repeated, because it could leave no borrower note for the source */
 bool hf_import_note_has(const char *note, const char *mark);
 HF_MUST_USE enum hf_status hf_import_note_mark(const char *note, const char *mark,
                                                struct hf_error *err);
+HF_MUST_USE enum hf_status hf_import_note_unmark(const char *note, const char *mark,
+                                                 struct hf_error *err);
 
 /* Whether the archive at `path` has the source of a move that was not undone, so that only the undo of
  * that import may restore it. Then writes the path of the import's note. */

@@ -225,22 +225,62 @@ static enum hf_status mark_undone(struct undo *u, struct hf_error *err)
     return status == HF_OK ? hf_import_step_add(m, HF_IMPORT_UNDONE, err) : status;
 }
 
-static void note_source(struct undo *u)
+/* An undo has yet to restore the paths that the source's notes follow. */
+static bool has_rewritten_source(const struct undo *u)
 {
-    const struct hf_import *m = &u->target.import;
+    const json_t *file;
+    size_t i;
+
+    json_array_foreach(json_object_get(u->target.import.plan, "files"), i, file)
+    {
+        if (hf_import_record_get(file) == HF_IMPORT_REPLACED_SHARED)
+            return !hf_import_note_has(u->path, "undone");
+    }
+    return false;
+}
+
+static void predict_source_note(struct undo *u, const char *store_id)
+{
+    struct hf_import *m = &u->target.import;
+    struct hf_error why = {0};
+    const enum hf_status status =
+        has_rewritten_source(u)
+            ? hf_error_set(&why, HF_UNKNOWN, "the permission to write the notes for the source")
+            : hf_import_note_source(m, store_id, true, &why);
+
+    if (status == HF_CONFLICT)
+        hf_error_set(&u->unnoted, HF_UNAVAILABLE,
+                     "the undo could not leave a note that leads from the checkpoints to the "
+                     "restored source. Correct the cause: %s",
+                     why.text);
+    else if (status != HF_OK)
+        hf_import_warn(m, "not checked: %s%s",
+                       status == HF_UNKNOWN ? "" : "whether a note can be written: ", why.text);
+}
+
+/* Fails only if it cannot record whether the undo must be repeated. */
+static enum hf_status note_source(struct undo *u, struct hf_error *err)
+{
     struct hf_error why = {0};
     json_auto_t *daemon = NULL;
 
-    if (!u->is_note || !hf_import_note_has(u->path, "returned") || u->target.cli->opt.dry_run)
-        return;
+    if (!u->is_note || !(u->restores_source || hf_import_note_has(u->path, "returned")))
+        return HF_OK;
     if (u->source.place.sources != NULL && u->source.place.kind == HF_HA_HOLDFAST)
         (void)!hf_cli_get(u->target.cli, "/v1/status", &daemon, &why);
-    if (hf_import_note_source(m, hf_json_text(daemon, "store_id"), &why) != HF_OK)
-        hf_error_set(&u->unnoted, HF_UNAVAILABLE,
-                     "the import is undone, but no note leads from the checkpoints to the restored "
-                     "source. Correct the cause and "
-                     "repeat the undo, or name the source's HA service in each cleanup. Cause: %s",
-                     why.text);
+    const char *store_id = hf_json_text(daemon, "store_id");
+    if (u->target.cli->opt.dry_run) {
+        predict_source_note(u, store_id);
+        return HF_OK;
+    }
+    if (hf_import_note_source(&u->target.import, store_id, false, &why) == HF_OK)
+        return hf_import_note_unmark(u->path, "unnoted", err);
+    hf_error_set(&u->unnoted, HF_UNAVAILABLE,
+                 "the import is undone, but no note leads from the checkpoints to the restored "
+                 "source. Correct the cause and "
+                 "repeat the undo, or name the source's HA service in each cleanup. Cause: %s",
+                 why.text);
+    return hf_import_note_mark(u->path, "unnoted", err);
 }
 
 static int report(struct undo *u, const char *result)
@@ -277,8 +317,8 @@ static enum hf_status undo_all(struct undo *u, struct hf_error *err)
         return hf_error_wrap(
             err, status,
             "the imported HA metadata was deleted, but the undo is incomplete; repeat it later");
-    note_source(u);
-    return mark_undone(u, err);
+    status = note_source(u, err);
+    return status == HF_OK ? mark_undone(u, err) : status;
 }
 
 static void add_warnings(struct undo *u)
@@ -324,8 +364,7 @@ static int undo_run(struct undo *u)
     if (status == HF_OK && !HF_MUTANT(migrate_undo_twice) &&
         (u->is_note ? hf_import_note_has(u->path, "undone") : u->step == HF_IMPORT_UNDONE)) {
         hf_import_warn(m, "the import has already been undone");
-        note_source(u);
-        return report(u, result);
+        return note_source(u, &err) == HF_OK ? report(u, result) : hf_cli_fail(&err);
     }
     if (status == HF_OK)
         status = hf_import_files_find(&t->place.sources->orphans.store, &t->home, &m->files, &err);
@@ -354,6 +393,8 @@ static int undo_run(struct undo *u)
                                                     u->restores_source ? warning : NULL, &code)) {
         m->created = 0; /* so far, what was found */
         status = undo_all(u, &err);
+    } else if (status == HF_OK && t->cli->opt.dry_run) {
+        status = note_source(u, &err);
     }
     add_warnings(u);
     hf_import_files_release(&m->files);

@@ -64,13 +64,17 @@ void hf_undo_archives_list(const struct hf_cli *cli, const char *kind, json_t *l
         json_auto_t *manifest = next;
         const char *name = strrchr(path, '/') + 1;
         const char *id = hf_archive_member_of(name, batch) != 0 ? batch : name;
-        if (undone || hf_import_note_of_source(path, manifest, note) || stat(path, &made) != 0)
+        const bool must_be_repeated = undone && hf_import_note_has(path, "unnoted");
+        if ((undone && !must_be_repeated) || hf_import_note_of_source(path, manifest, note) ||
+            stat(path, &made) != 0)
             continue;
         if (json_object_get(entries, id) == NULL) {
             json_t *entry =
                 json_pack("{s:s, s:s, s:n, s:s, s:I}", "id", id, "what", what_of(manifest), "job",
                           "cluster", hf_cli_text(manifest, "cluster", "-"), "at_ms",
                           (json_int_t)made.st_mtim.tv_sec * 1000);
+            if (must_be_repeated)
+                json_object_set_new(entry, "kept_until", json_string("undo is repeated"));
             json_object_set(entries, id, entry);
             json_array_append_new(list, entry);
         }

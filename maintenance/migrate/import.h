@@ -195,9 +195,10 @@ HF_MUST_USE enum hf_status hf_import_write_files(struct hf_import *m, struct hf_
  * the failure. `store_id` identifies a target on Holdfast, or is "". */
 HF_MUST_USE enum hf_status hf_import_note_loans(const struct hf_import *m, const char *store_id,
                                                 json_t **out_pending, struct hf_error *err);
-/* The same for the source that the undo of a move has restored. */
+/* The same for the source that the undo of a move has restored. A dry run has the statuses of
+ * hf_import_check_lenders. */
 HF_MUST_USE enum hf_status hf_import_note_source(const struct hf_import *m, const char *store_id,
-                                                 struct hf_error *err);
+                                                 bool dry_run, struct hf_error *err);
 /* Predicts hf_import_note_loans before any file is written, and changes nothing. HF_CONFLICT: it is certain
  * to fail. HF_UNKNOWN: only a write would show the permission. Any other failure: a storage cannot be read. */
 HF_MUST_USE enum hf_status hf_import_check_lenders(const struct hf_import *m, const char *store_id,

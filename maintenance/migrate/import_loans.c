@@ -285,7 +285,7 @@ static const char *exported_uri(const json_t *export, const json_t *item, const 
                                   : "";
 }
 
-enum hf_status hf_import_note_source(const struct hf_import *m, const char *store_id,
+enum hf_status hf_import_note_source(const struct hf_import *m, const char *store_id, bool dry_run,
                                      struct hf_error *err)
 {
     const json_t *source = json_object_get(m->archive.manifest, "source");
@@ -316,5 +316,6 @@ enum hf_status hf_import_note_source(const struct hf_import *m, const char *stor
                 return err->status;
         }
     }
-    return hf_pending_notes_write(m->places, loans, err);
+    return dry_run ? hf_pending_notes_check(m->places, loans, NULL, err)
+                   : hf_pending_notes_write(m->places, loans, err);
 }

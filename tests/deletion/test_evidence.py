@@ -685,6 +685,29 @@ class Notes(Evidence):
         self.assertEqual(self.retain(self.cp1, *self.kubernetes.options, "--apply").code, UNAVAILABLE)
         self.assert_intact(start)
 
+    def move_whose_undo_cannot_leave_a_note(self):
+        self.store_job(self.zookeeper, "green", JOB_A, self.checkpoint(f"{self.cp1}/{JOB_A}", 3))
+        moved = self.prepare("import", "--from", self.zookeeper.location, "--to", "kubernetes", "--cluster-id", "green", "--move")
+        shutil.rmtree(f"{self.cp1}/.holdfast/borrowers")
+        self.storage.write(f"{self.cp1}/.holdfast/borrowers", b"")
+        return os.path.basename(self.undo_id(moved))
+
+    def test_an_undo_without_its_note_is_listed_until_it_is_repeated(self):
+        key = self.move_whose_undo_cannot_leave_a_note()
+        for _ in range(2):
+            self.assertEqual(self.attempt("undo", key).code, UNAVAILABLE)
+            self.assertEqual(self.attempt("undo", "-o", "name", confirm=False).output.split(), [key])
+        os.remove(f"{self.cp1}/.holdfast/borrowers")
+        self.prepare("undo", key)
+        self.assertEqual(self.attempt("undo", "-o", "name", confirm=False).output.split(), [])
+
+    def test_the_dry_run_of_an_undo_predicts_its_missing_note(self):
+        key = self.move_whose_undo_cannot_leave_a_note()
+        self.assertEqual([self.attempt("undo", key, *options).code for options in (("--dry-run",), ()) * 2], [UNAVAILABLE] * 4, self.explain(""))
+        os.remove(f"{self.cp1}/.holdfast/borrowers")
+        self.prepare("undo", key, "--dry-run")
+        self.assert_deleted(f"{self.cp1}/.holdfast/borrowers")
+
     def test_a_sweep_notes_a_claim_for_a_host_that_mounts_only_the_lender(self):
         lent = self.lender(self.cp1)
         self.checkpoint(f"{self.cp2}/{JOB_B}", 3, [lent])

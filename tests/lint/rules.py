@@ -33,6 +33,7 @@ DELETING_MODULES = ("cli", "daemon", "maintenance")
 MAY_DELETE = {
     "cli/common/contexts.c": "the contexts file",
     "cli/doctor/check_store.c": "the directory in which it has tested the metadata store",
+    "cli/ha/import_notes.c": "a mark of an import in the state directory",
     "cli/ha/undo_archives.c": "its records in the state directory of where an archive is listed",
     "cli/service/cmd_token.c": "a token file that it failed to write",
     "daemon/common/state_dir.c": "the temporary state directory",
