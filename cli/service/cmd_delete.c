@@ -386,7 +386,8 @@ const struct hf_cli_command hf_command_clusters_delete = {
         "restores the cluster and its files until trash.keep has passed.",
     .run = delete_run,
     .options = HF_CLI_DAEMON HF_CLI_HA_SOURCE
-    "namespace standalone ended with-files mirror config to-config state-dir storage unclaimed "
+    "namespace all-namespaces standalone ended with-files mirror config to-config state-dir "
+    "storage unclaimed "
     "unrelated",
     .has_ha_source = true,
     .repeats_from = true,
@@ -402,6 +403,9 @@ const struct hf_cli_command hf_command_clusters_delete = {
          {"unclaimed", .needs = "with-files",
           .help =
               "confirm that no job uses the files of a checkpoint or restore point that is gone"},
+         {"all-namespaces", .needs = "kubernetes kubeconfig context",
+          .help = "require the jobs and workloads of all Kubernetes namespaces to be checked"},
+         WITH_FILES("all-namespaces"),
          WITH_FILES("mirror"),
          WITH_FILES("flink-conf"),
          WITH_FILES("storage"),

@@ -342,7 +342,7 @@ OWN_VALUES = {
 CONFIRMS_ARCHIVE = "the option only confirms what the archive records; the command rejects any other value"
 UNPROVEN = {
     **{(name, "all-namespaces"): "it matters only if the credentials may not list all namespaces; see tests/deletion/test_scope.py"
-       for name in ("checkpoints delete", "checkpoints pin", "gc plan", "gc purge", "gc run", "prune", "usage")},
+       for name in ("checkpoints delete", "checkpoints pin", "clusters delete", "gc plan", "gc purge", "gc run", "prune", "usage")},
     **{(name, "holdfast"): "the daemon of the current context is consulted without the option too" for name in ("checkpoints delete", "checkpoints pin", "gc purge")},
     **{("gc purge", option): "it matters only if a job may need a file in the trash; see tests/deletion/test_trash.py" for option in ("kubernetes", "unrelated")},
     **{(name, "storage"): "it matters only for a claim from another storage root; see tests/deletion/test_contexts.py"

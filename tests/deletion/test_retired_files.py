@@ -284,6 +284,32 @@ class RetiredCluster(WithFiles):
         self.check(result.code == 2 and f"holdfast undo {done['trash']}" in result.output, "the undo of a part was accepted")
 
 
+class AllNamespaces(WithFiles):
+    def test_the_options_that_a_kept_restore_point_suggests_delete_it(self):
+        self.cluster()
+        self.storage.write(f"{self.point}.kept", b"")
+        suggested = "--kubernetes -A"
+        self.assertIn(f"Add {suggested}", self.holdfast(*self.line("--dry-run")).output)
+        result = self.attempt(*self.line(*suggested.split()))
+        self.assertEqual(result.code, 0, self.explain(""))
+        self.assert_deleted(f"{self.point}/_metadata", f"{self.retained}/_metadata")
+
+    def test_a_namespace_that_cannot_be_read_stops_the_deletion(self):
+        self.cluster()
+        self.kubernetes.api.namespaced_only.add("configmaps")
+        self.addCleanup(self.kubernetes.api.namespaced_only.clear)
+        self.assertNotEqual(self.holdfast(*self.line("--kubernetes", "-A")).code, 0)
+        self.assert_intact(self.retained)
+        self.assertEqual(self.recovered(), [JOB_A])
+
+    def test_the_option_does_not_select_the_cluster(self):
+        self.cluster()
+        self.assertEqual(self.holdfast(*self.line("--kubernetes", "-A", "-n", "other")).code, 4)
+        for options in ("-A",), ("--with-files", "-A"):
+            self.assertEqual(self.attempt("clusters", "delete", "orders", *options).code, 2)
+        self.assertEqual(self.recovered(), [JOB_A])
+
+
 class RestorePoints(WithFiles):
     def ended(self):
         """Without a daemon. Returns the command line."""
