@@ -1,9 +1,9 @@
 /* gc/formats/blank_files.h: a crash of a host can leave a state file of the right size that contains
- * only zeros. */
+ * only zeros, or whose end does. */
 #ifndef HF_GC_FORMATS_BLANK_FILES_H
 #define HF_GC_FORMATS_BLANK_FILES_H
 
-#include "gc/formats/metadata.h"
+#include "gc/formats/ha_files.h"
 
 /* No file that Flink or RocksDB writes begins with this many zeros. */
 enum { HF_BLANK_HEAD_SIZE = 4096 };
@@ -13,5 +13,25 @@ bool hf_blank_is_fault(const struct hf_metadata_handle *handle);
 
 /* `head` has at least HF_BLANK_HEAD_SIZE bytes, or is the whole file. */
 bool hf_blank_is_head(struct hf_bytes head);
+
+/* The last bytes of a file that must contain data according to its format. */
+struct hf_blank_probe {
+    /* The bytes to read. size is at most HF_BLANK_HEAD_SIZE, and 0 if the format has no such bytes. */
+    uint64_t at;
+    uint32_t size;
+    /* The bytes may be zeros in an intact file too. hf_blank_is_in_change_set then decides. */
+    bool is_changelog;
+    uint64_t change_set;
+};
+struct hf_blank_probe hf_blank_probe_of(const struct hf_state_file *file);
+
+/* For several handles of one file: keeps the probe that is nearer to its end. */
+void hf_blank_probe_merge(struct hf_blank_probe *probe, const struct hf_blank_probe *other);
+
+/* Reads a changelog file from its start. Sets *out_is_blank if the file has only zeros from one of the
+ * counts or lengths of that change set onwards. Returns the source's failure. */
+HF_MUST_USE enum hf_status hf_blank_is_in_change_set(const struct hf_metadata_source *source,
+                                                     uint64_t change_set, bool *out_is_blank,
+                                                     struct hf_error *err);
 
 #endif

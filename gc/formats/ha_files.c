@@ -12,6 +12,8 @@
 
 /* A serialized PermanentBlobKey has about 500 bytes. */
 enum { BLOB_KEY_BYTES_MAX = 4096 };
+/* The offsets of 8,191 key groups, which is the longest array that a scan keeps. */
+enum { GROUP_OFFSETS_BYTES_MAX = 65535 };
 
 static const char BLOB_KEY[] = RUNTIME "blob.PermanentBlobKey";
 static const char ARTIFACT[] =
@@ -20,6 +22,9 @@ static const char FILE_HANDLE[] = RUNTIME "state.filesystem.FileStateHandle";
 static const char SEGMENT[] = RUNTIME "state.filemerging.SegmentFileStateHandle";
 static const char EMPTY_SEGMENT[] = RUNTIME "state.filemerging.EmptySegmentFileStateHandle";
 static const char DATABASE_FILE[] = RUNTIME "state.IncrementalKeyedStateHandle$HandleAndLocalPath";
+static const char KEY_GROUPS[] = RUNTIME "state.KeyGroupsStateHandle";
+/* In keyed state, a changelog file and the offset of a change set. */
+static const char PAIR[] = "org.apache.flink.api.java.tuple.Tuple2";
 
 static enum hf_status unknown_form(const char *what, struct hf_error *err)
 {
@@ -108,7 +113,11 @@ enum hf_status hf_graph_file_read(const struct hf_metadata_source *source,
                                   struct hf_graph_file *graph, struct hf_error *err)
 {
     static const char *const classes[] = {BLOB_KEY, ARTIFACT, NULL};
-    const struct hf_java_visitor visitor = {classes, BLOB_KEY_BYTES_MAX, on_graph_instance, graph};
+    const struct hf_java_visitor visitor = {.classes = classes,
+                                            .raw_type = 'B',
+                                            .raw_bytes_max = BLOB_KEY_BYTES_MAX,
+                                            .instance = on_graph_instance,
+                                            .arg = graph};
     struct hf_java_stream *stream;
 
     enum hf_status status = scan(source, &visitor, &stream, err);
@@ -134,12 +143,54 @@ enum hf_status hf_graph_file_read(const struct hf_metadata_source *source,
 
 /* ----------------------------------------------------------------- completedCheckpoint */
 
+struct completed_scan {
+    struct hf_completed_file *completed;
+    /* The field of OperatorSubtaskState that is being read. */
+    bool in_managed_keyed, in_raw;
+};
+
+static void on_completed_field(void *arg, struct hf_bytes name, bool is_end)
+{
+    struct completed_scan *s = arg;
+
+    if (hf_bytes_equal(name, HF_BYTES_OF_STRING("managedKeyedState")))
+        s->in_managed_keyed = !is_end;
+    else if (hf_bytes_equal(name, HF_BYTES_OF_STRING("rawKeyedState")) ||
+             hf_bytes_equal(name, HF_BYTES_OF_STRING("rawOperatorState")))
+        s->in_raw = !is_end;
+}
+
+/* Returns the stream handle of a KEY_GROUPS or PAIR instance. The layout stays opaque if the scan has
+ * omitted the offsets. */
+static const struct hf_java *take_layout(const struct hf_java *object,
+                                         struct hf_stream_layout *layout)
+{
+    if (hf_java_is_a(object, PAIR)) {
+        const struct hf_java_field *offset = hf_java_field(hf_java_child(object, "f1"), "value");
+        if (offset != NULL && offset->type == 'J')
+            *layout = (struct hf_stream_layout){HF_STREAM_CHANGELOG, offset->number};
+        return hf_java_child(object, "f0");
+    }
+    const struct hf_java *groups = hf_java_child(object, "groupRangeOffsets");
+    const struct hf_java *offsets = hf_java_child(groups, "offsets");
+    const uint64_t first = hf_java_number(hf_java_child(groups, "keyGroupRange"), "startKeyGroup");
+
+    for (size_t i = 0; offsets != NULL && i < offsets->raw.size / 8; i++) {
+        uint64_t offset = 0;
+        for (size_t k = 0; k < 8; k++)
+            offset = offset << 8 | offsets->raw.data[8 * i + k];
+        hf_stream_layout_add_group(layout, first + i, offset);
+    }
+    return hf_java_child(object, "stateHandle");
+}
+
 static enum hf_status on_completed_instance(void *arg, const struct hf_java *object,
                                             struct hf_error *err)
 {
-    struct hf_completed_file *completed = arg;
+    const struct completed_scan *s = arg;
+    struct hf_completed_file *completed = s->completed;
     char uri[HF_GC_FILES_PATH_MAX];
-    struct hf_state_file file = {.uri = uri};
+    struct hf_state_file file = {.uri = uri, .is_raw = s->in_raw};
     const struct hf_java *handle = object;
 
     if (hf_java_is_a(object, DATABASE_FILE)) {
@@ -148,6 +199,10 @@ static enum hf_status on_completed_instance(void *arg, const struct hf_java *obj
             return HF_OK;
         file.local_name = local->text;
         handle = hf_java_child(object, "handle");
+    } else if (hf_java_is_a(object, KEY_GROUPS) || hf_java_is_a(object, PAIR)) {
+        handle = take_layout(object, &file.layout);
+        if (!s->in_managed_keyed || file.layout.format == HF_STREAM_OPAQUE)
+            return HF_OK;
     }
 
     if (handle == NULL || hf_java_is_a(handle, EMPTY_SEGMENT))
@@ -164,15 +219,26 @@ static enum hf_status on_completed_instance(void *arg, const struct hf_java *obj
         completed->metadata_size = file.size;
         return HF_OK;
     }
-    return completed->file(completed->arg, &file, err);
+    return file.layout.format == HF_STREAM_OPAQUE ? completed->file(completed->arg, &file, err)
+                                                  : completed->layout(completed->arg, &file, err);
 }
 
 enum hf_status hf_completed_file_read(const struct hf_metadata_source *source,
                                       struct hf_completed_file *completed, struct hf_error *err)
 {
-    static const char *const classes[] = {FILE_HANDLE, SEGMENT, DATABASE_FILE, NULL};
-    const struct hf_java_visitor visitor = {classes + (completed->file == NULL ? 3 : 0), 0,
-                                            on_completed_instance, completed};
+    static const char *const none[] = {NULL};
+    static const char *const files[] = {FILE_HANDLE, SEGMENT, DATABASE_FILE, NULL};
+    static const char *const layouts[] = {FILE_HANDLE, SEGMENT, DATABASE_FILE,
+                                          KEY_GROUPS,  PAIR,    NULL};
+    const struct hf_java_visitor visitor = {
+        .classes = completed->file == NULL     ? none
+                   : completed->layout == NULL ? files
+                                               : layouts,
+        .raw_type = 'J',
+        .raw_bytes_max = GROUP_OFFSETS_BYTES_MAX,
+        .instance = on_completed_instance,
+        .field = on_completed_field,
+        .arg = &(struct completed_scan){.completed = completed}};
     struct hf_java_stream *stream;
 
     completed->metadata_size = 0;

@@ -40,11 +40,16 @@ struct hf_state_file {
     /* The name in a RocksDB or ForSt database, or empty. A completedCheckpoint file reports such a
      * file twice: first without this name, and then with it. */
     struct hf_bytes local_name;
+    /* Raw state, which user code has written. */
+    bool is_raw;
+    struct hf_stream_layout layout;
 };
 
 struct hf_completed_file {
     /* In: called for each state file, but not for `_metadata`. May be NULL. */
     enum hf_status (*file)(void *arg, const struct hf_state_file *file, struct hf_error *err);
+    /* In, optional: called after `file` for each handle that shows the layout of its file. */
+    enum hf_status (*layout)(void *arg, const struct hf_state_file *file, struct hf_error *err);
     void *arg;
     /* Out. */
     char job[HF_GC_JOB_SIZE + 1]; /* "": not known */

@@ -524,6 +524,12 @@ static size_t classes_of(const struct hf_java_class *type, const struct hf_java_
     return count;
 }
 
+static void report_field(const struct parse *p, struct hf_bytes name, bool is_end)
+{
+    if (p->visitor != NULL && p->visitor->field != NULL)
+        p->visitor->field(p->visitor->arg, name, is_end);
+}
+
 /* The part of an instance that one of its classes wrote. `fields` is NULL if it is omitted. */
 static bool read_declared_data(struct parse *p, const struct hf_java_class *type,
                                struct hf_java_field *fields)
@@ -545,8 +551,10 @@ static bool read_declared_data(struct parse *p, const struct hf_java_class *type
     }
     for (uint16_t i = 0; i < type->field_count; i++) {
         struct hf_java_field omitted = {.type = type->fields[i].type};
+        report_field(p, type->fields[i].name, false);
         if (!read_value(p, fields != NULL ? &fields[i] : &omitted))
             return false;
+        report_field(p, type->fields[i].name, true);
     }
     return (type->flags & SC_WRITE_METHOD) == 0 || skip_annotation(p);
 }
@@ -659,8 +667,9 @@ static const struct hf_java *read_array(struct parse *p)
     size_t size = primitive_size(object->element_type);
     if (size > 0) {
         size *= object->count;
-        object->raw = p->wanted > 0 && size <= p->visitor->raw_bytes_max ? read_text(p, size)
-                                                                         : read_raw(p, size);
+        const bool is_kept = p->wanted > 0 && object->element_type == p->visitor->raw_type &&
+                             size <= p->visitor->raw_bytes_max;
+        object->raw = is_kept ? read_text(p, size) : read_raw(p, size);
         return parse_is_good(p) ? object : NULL;
     }
     /* Every element takes at least a byte, so a larger count than the bytes left is damage. */

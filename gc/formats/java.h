@@ -116,10 +116,14 @@ HF_MUST_USE enum hf_status hf_java_read_outline(const struct hf_metadata_source 
 struct hf_java_visitor {
     /* Ends with NULL. Instances of these classes and their subclasses are never omitted. */
     const char *const *classes;
-    /* Within those instances, `raw` is set for arrays of at most this many bytes (at most 65,535). */
+    /* Within those instances, `raw` is set for arrays of this element type that have at most this many
+     * bytes (at most 65,535). */
+    char raw_type;
     size_t raw_bytes_max;
     /* Called once for each instance, when it is complete. Another status than HF_OK ends the scan. */
     enum hf_status (*instance)(void *arg, const struct hf_java *object, struct hf_error *err);
+    /* Optional. Called before and after the value of each field, also within omitted objects. */
+    void (*field)(void *arg, struct hf_bytes name, bool is_end);
     void *arg;
 };
 /* As hf_java_read_outline, and reports the wanted instances at any depth, also in collections. It

@@ -93,7 +93,9 @@ struct reader {
     int depth;
     enum hf_metadata_part part;
     int64_t subtask;
-    bool has_keyed_header; /* of the stream that is being read */
+    /* Of the stream that is being read. */
+    bool has_keyed_header;
+    struct hf_stream_layout layout;
     uint64_t relative_at;
     /* The file is damaged, and not merely of a form that this reader does not know. */
     bool damaged;
@@ -322,6 +324,7 @@ static bool handle_tell(struct reader *r, enum hf_metadata_kind kind, enum hf_me
         .local_name = local_name,
         .offset = offset,
         .size = size,
+        .layout = r->layout,
         .has_keyed_header = r->has_keyed_header,
         .relative_at = r->relative_at,
         .relative_end = r->at,
@@ -453,6 +456,31 @@ static void read_backend_stream(struct reader *r, enum hf_metadata_role role)
     r->has_keyed_header = false;
 }
 
+/* The canonical format gives an empty key group the offset 0. */
+void hf_stream_layout_add_group(struct hf_stream_layout *layout, uint64_t group, uint64_t offset)
+{
+    if (group > 0 && offset > layout->last_offset)
+        *layout = (struct hf_stream_layout){HF_STREAM_KEY_GROUPS, offset};
+}
+
+/* Within changelog state, which is shared, a rescaled handle may cover only a part of its stream. */
+static void read_key_groups(struct reader *r, uint8_t tag, enum hf_metadata_role role)
+{
+    const uint64_t first = (uint32_t)read_i32(r);
+    const uint32_t count = read_count(r);
+
+    for (uint32_t i = 0; i < count && reader_is_good(r); i++) {
+        const uint64_t offset = read_number(r, 8);
+        if (r->part == HF_METADATA_KEYED_MANAGED)
+            hf_stream_layout_add_group(&r->layout, first + i, offset);
+    }
+    if (r->layout.format == HF_STREAM_KEY_GROUPS && tag == KEYED_SAVEPOINT &&
+        role == HF_METADATA_EXCLUSIVE)
+        r->layout.format = HF_STREAM_CANONICAL;
+    read_backend_stream(r, role);
+    r->layout = (struct hf_stream_layout){0};
+}
+
 /* Files of an incremental backend, each with its local name. */
 static bool read_list(struct reader *r, enum hf_metadata_role role)
 {
@@ -515,9 +543,10 @@ static bool read_changelog_files(struct reader *r, uint8_t tag)
 {
     bytes_skip(r, 8); /* key groups */
     for (uint32_t count = read_count(r); count > 0 && reader_is_good(r); count--) {
-        read_number(r, 8);
+        r->layout = (struct hf_stream_layout){HF_STREAM_CHANGELOG, read_number(r, 8)};
         read_stream(r, HF_METADATA_SHARED);
     }
+    r->layout = (struct hf_stream_layout){0};
     bytes_skip(r, 16);
     skip_utf(r);
     return tag == KEYED_CHANGELOG_FILES_V2 ? skip_utf(r) : reader_is_good(r);
@@ -531,9 +560,7 @@ static bool read_keyed_tagged(struct reader *r, uint8_t tag, enum hf_metadata_ro
     case KEYED_GROUPS:
     case KEYED_GROUPS_V2:
     case KEYED_SAVEPOINT:
-        read_i32(r);
-        bytes_skip(r, 8ull * read_count(r));
-        read_backend_stream(r, own);
+        read_key_groups(r, tag, own);
         return tag == KEYED_GROUPS_V2 ? skip_utf(r) : reader_is_good(r);
     case KEYED_INCREMENTAL:
     case KEYED_INCREMENTAL_V2:

@@ -58,6 +58,24 @@ enum hf_metadata_part {
 };
 const char *hf_metadata_part_name(enum hf_metadata_part part);
 
+/* What a handle shows about the structure of its bytes, for gc/formats/blank_files.h. */
+enum hf_stream_format {
+    HF_STREAM_OPAQUE,
+    /* Managed keyed state. A key group other than group 0 begins at `last_offset`. */
+    HF_STREAM_KEY_GROUPS,
+    /* The same in the canonical savepoint format. The handle covers all of the stream's key groups. */
+    HF_STREAM_CANONICAL,
+    /* A file of the state changelog. The handle's change set begins at `last_offset`. */
+    HF_STREAM_CHANGELOG,
+};
+struct hf_stream_layout {
+    enum hf_stream_format format;
+    /* From the start of the handle's bytes. */
+    uint64_t last_offset;
+};
+/* Call it for each key group of managed keyed state, with a layout that was zeroed at first. */
+void hf_stream_layout_add_group(struct hf_stream_layout *layout, uint64_t group, uint64_t offset);
+
 /* Texts in these structs are UTF-8, and valid during the call only. */
 struct hf_metadata_head {
     uint32_t version;
@@ -92,6 +110,7 @@ struct hf_metadata_handle {
     /* Bytes of this piece of state, as Flink wrote them down. The file of a SEGMENT holds
      * others beside it. */
     uint64_t size;
+    struct hf_stream_layout layout;
     /* The bytes begin with the names of the keyed states (gc/formats/keyed_header.h). */
     bool has_keyed_header;
     /* Up to 65,535 bytes of such a handle, if it is INLINE. */

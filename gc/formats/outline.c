@@ -29,7 +29,8 @@ struct hf_outline_entry {
     struct text local_name;
     uint64_t offset;
     uint64_t size;
-    uint8_t kind, role, part;
+    uint64_t last_offset;
+    uint8_t kind, role, part, format;
     bool is_directory;
     bool was_relative;
     bool is_moved;
@@ -118,6 +119,8 @@ static enum hf_status on_handle(void *arg, const struct hf_metadata_handle *hand
         .local_name = text_add(r->outline, handle->local_name, (struct text){0}),
         .offset = handle->offset,
         .size = handle->size,
+        .last_offset = handle->layout.last_offset,
+        .format = (uint8_t)handle->layout.format,
         .kind = (uint8_t)handle->kind,
         .role = (uint8_t)handle->role,
         .part = (uint8_t)handle->part,
@@ -170,13 +173,15 @@ void hf_outline_release(struct hf_outline *outline)
 static struct hf_metadata_handle handle_of(const struct hf_outline *outline,
                                            const struct hf_outline_entry *entry)
 {
-    return (struct hf_metadata_handle){.kind = (enum hf_metadata_kind)entry->kind,
-                                       .role = (enum hf_metadata_role)entry->role,
-                                       .part = (enum hf_metadata_part)entry->part,
-                                       .path = text_of(outline, entry->path),
-                                       .local_name = text_of(outline, entry->local_name),
-                                       .offset = entry->offset,
-                                       .size = entry->size};
+    return (struct hf_metadata_handle){
+        .kind = (enum hf_metadata_kind)entry->kind,
+        .role = (enum hf_metadata_role)entry->role,
+        .part = (enum hf_metadata_part)entry->part,
+        .path = text_of(outline, entry->path),
+        .local_name = text_of(outline, entry->local_name),
+        .offset = entry->offset,
+        .size = entry->size,
+        .layout = {(enum hf_stream_format)entry->format, entry->last_offset}};
 }
 
 enum hf_status hf_outline_visit(const struct hf_outline *outline,

@@ -91,9 +91,8 @@ struct hf_state_files {
     uint64_t elsewhere; /* files outside the job directory that `outside` has no room for */
 };
 enum hf_state_flags {
-    HF_STATE_RAW = 1,       /* written by user code, so any content is valid */
-    HF_STATE_CHANGELOG = 2, /* may have one byte more than is recorded */
-    HF_STATE_MISPLACED = 4, /* see gc/formats/misplaced_files.h */
+    HF_STATE_CHANGELOG = 1, /* may have one byte more than is recorded */
+    HF_STATE_MISPLACED = 2, /* see gc/formats/misplaced_files.h */
 };
 enum hf_status hf_state_files_add(struct hf_state_files *s, const struct hf_state_file *file,
                                   unsigned flags, struct hf_error *err);

@@ -91,12 +91,17 @@ static enum hf_status on_handle(void *arg, const struct hf_metadata_handle *hand
             "a file was not checked: its path is too long (limit HF_GC_FILES_PATH_MAX)");
         return HF_OK;
     }
-    const struct hf_state_file file = {uri, handle->offset, handle->size,
-                                       handle->kind == HF_METADATA_SEGMENT, handle->local_name};
-    bool is_raw = handle->part == HF_METADATA_OPERATOR_RAW || handle->part == HF_METADATA_KEYED_RAW;
+    const struct hf_state_file file = {
+        .uri = uri,
+        .offset = handle->offset,
+        .size = handle->size,
+        .is_segment = handle->kind == HF_METADATA_SEGMENT,
+        .local_name = handle->local_name,
+        .is_raw = handle->part == HF_METADATA_OPERATOR_RAW || handle->part == HF_METADATA_KEYED_RAW,
+        .layout = handle->layout};
     return hf_state_files_add(r->files, &file,
-                              (is_raw ? HF_STATE_RAW : 0u) |
-                                  (may_be_misplaced ? HF_STATE_MISPLACED : 0u) |
+
+                              (may_be_misplaced ? HF_STATE_MISPLACED : 0u) |
                                   (handle->role == HF_METADATA_SHARED ? HF_STATE_CHANGELOG : 0u),
                               NULL);
 }
@@ -288,7 +293,7 @@ static enum hf_status on_state_file(void *arg, const struct hf_state_file *file,
     struct hf_state_files *files = arg;
     struct hf_verification *out = files->check->out;
 
-    if (file->local_name.size == 0) {
+    if (file->local_name.size == 0 && file->layout.format == HF_STREAM_OPAQUE) {
         out->references++;
         out->bytes += file->size;
     }
@@ -341,7 +346,8 @@ static void take_completed(struct hf_check *c, const struct hf_completed_file *c
 void hf_check_handle(struct hf_check *c, const struct hf_job_recovery *job)
 {
     struct hf_state_files files = {.check = c};
-    struct hf_completed_file completed = {.file = on_state_file, .arg = &files};
+    struct hf_completed_file completed = {
+        .file = on_state_file, .layout = on_state_file, .arg = &files};
     char metadata[HF_GC_FILES_PATH_MAX];
 
     if (!read_handle(c, job->handle_uri, &completed)) {
@@ -422,7 +428,8 @@ static enum hf_status check_object(struct hf_check *c, const struct hf_job_recov
                                    struct hf_error *why)
 {
     struct hf_state_files files = {.check = c};
-    struct hf_completed_file completed = {.file = on_state_file, .arg = &files};
+    struct hf_completed_file completed = {
+        .file = on_state_file, .layout = on_state_file, .arg = &files};
     char metadata[HF_GC_FILES_PATH_MAX];
 
     enum hf_status status = read_object(c, job, &completed, why);

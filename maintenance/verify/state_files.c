@@ -32,6 +32,7 @@ enum {
 
 /* Beyond enum hf_state_flags. */
 enum {
+    RAW = 4, /* written by user code, so any content is valid */
     SEGMENT = 8,
     DATABASE_FILE = 16,
     FOUND = 32,
@@ -48,6 +49,7 @@ struct hf_needed_file {
     uint64_t size;         /* at least */
     uint64_t found_size;
     uint64_t modified_ms, md5; /* with IN_BUCKET */
+    struct hf_blank_probe probe;
     unsigned flags;
 };
 
@@ -84,6 +86,7 @@ static void sort_and_merge(struct hf_state_files *s)
             s->at[++kept] = s->at[i];
             continue;
         }
+        hf_blank_probe_merge(&file->probe, &s->at[i].probe);
         /* In a merged file, only the segments that RocksDB reads count. */
         if ((file->flags & UNREAD) == (s->at[i].flags & UNREAD)) {
             file->flags |= s->at[i].flags;
@@ -200,6 +203,43 @@ static enum hf_status read_head(const struct hf_located *at, bool *out_is_zero,
     return status == HF_OK ? HF_OK : HF_UNAVAILABLE;
 }
 
+/* A file of the wrong size is left to compare_size. */
+static bool can_probe(const struct hf_needed_file *file, uint64_t found_size)
+{
+    return file->probe.size > 0 &&
+           ((file->flags & SEGMENT) != 0 ? found_size >= file->size
+                                         : found_size == file->size + file->probe.is_changelog);
+}
+
+static enum hf_status read_end(const struct hf_located *at, const struct hf_blank_probe *probe,
+                               bool *out_is_zero, struct hf_error *why)
+{
+    const struct hf_gc_files_ops *ops = at->files->ops;
+    uint8_t bytes[HF_BLANK_HEAD_SIZE];
+    struct hf_gc_stream *stream;
+    struct hf_file_source file;
+    size_t size = 0;
+
+    enum hf_status status =
+        ops->open_range(at->files, at->path, probe->at, probe->size, &stream, why);
+    if (status == HF_OK) {
+        status = ops->read(stream, bytes, probe->size, &size, why);
+        ops->close(stream);
+    }
+    bool is_zero =
+        status == HF_OK && size == probe->size && hf_blank_is_head((struct hf_bytes){bytes, size});
+    if (is_zero && probe->is_changelog) {
+        status = hf_check_open(at, &file, why);
+        if (status != HF_OK)
+            return status;
+        status = hf_blank_is_in_change_set(&file.source, probe->change_set, &is_zero, why);
+        hf_file_source_close(&file);
+    }
+    if (status == HF_OK)
+        *out_is_zero = is_zero;
+    return status == HF_OK || status == HF_NOT_FOUND ? status : HF_UNAVAILABLE;
+}
+
 /* The length of the checkpoint's job directory. A savepoint has only its own directory. */
 static size_t home_size(const char *directory)
 {
@@ -281,16 +321,20 @@ static bool request_file(struct hf_state_files *s, struct hf_needed_file *file)
     struct hf_located at;
     enum hf_status status = HF_UNAVAILABLE;
     bool is_zero = false;
+    bool has_zero_end = false;
 
     /* A listing omits names that the driver does not accept, and may lag behind on a gateway. */
     if ((file->flags & UNLISTED) != 0 && s->misses >= CONFIRMATIONS_MAX)
         status = HF_NOT_FOUND;
     else if (!is_remote || s->failures < FAILURES_MAX)
         status = hf_check_stat(s->check->verifier, file->uri, &at, &why);
-    if (status == HF_OK && !is_remote && (file->flags & (HF_STATE_RAW | UNREAD)) == 0)
+    if (status == HF_OK && !is_remote && (file->flags & (RAW | UNREAD)) == 0)
         status = read_head(&at, &is_zero, &why);
-    if (is_zero) {
-        hf_check_problem(s->check, HF_NOT_RESTORABLE, file->uri, "is filled with zeros");
+    if (status == HF_OK && !is_remote && !is_zero && can_probe(file, at.entry.size))
+        status = read_end(&at, &file->probe, &has_zero_end, &why);
+    if (is_zero || has_zero_end) {
+        hf_check_problem(s->check, HF_NOT_RESTORABLE, file->uri, "is filled with zeros%s",
+                         has_zero_end ? " at its end, where its format requires data" : "");
         return false;
     }
     if (status == HF_OK) {
@@ -516,15 +560,16 @@ static void check_batch(struct hf_state_files *s)
         const uint64_t problems = s->check->out->problem_count;
         compare_size(s->check, file);
         /* Flink closes a merged file after it has written `_metadata`, so its time shows nothing. */
-        if ((file->flags & (IN_BUCKET | HF_STATE_RAW | UNREAD)) == IN_BUCKET &&
-            file->found_size > 0 && s->check->out->problem_count == problems)
+        if ((file->flags & (IN_BUCKET | RAW | UNREAD)) == IN_BUCKET && file->found_size > 0 &&
+            s->check->out->problem_count == problems)
             objects[object_count++] = (struct hf_listed_object){
                 .uri = file->uri,
                 .size = file->found_size,
                 .modified_ms = (file->flags & SEGMENT) == 0 ? file->modified_ms : 0,
                 .md5 = file->md5};
-        /* A merged file may still grow. */
-        if ((file->flags & SEGMENT) == 0)
+        /* A merged file may still grow, and another checkpoint may need a later change set. */
+        if ((file->flags & SEGMENT) == 0 &&
+            (!file->probe.is_changelog || hf_uri_is_remote(file->uri)))
             json_object_set_new_nocheck(found, file->uri,
                                         json_integer((json_int_t)file->found_size));
     }
@@ -538,19 +583,22 @@ enum hf_status hf_state_files_add(struct hf_state_files *s, const struct hf_stat
                                   unsigned flags, struct hf_error *err)
 {
     char translated[HF_GC_FILES_PATH_MAX];
+    const struct hf_blank_probe probe = hf_blank_probe_of(file);
     uint64_t size;
 
     if (__builtin_add_overflow(file->offset, file->size, &size))
         size = UINT64_MAX;
-    flags |= (file->is_segment ? SEGMENT : 0u) | (file->local_name.size > 0 ? DATABASE_FILE : 0u);
+    flags |= (file->is_segment ? SEGMENT : 0u) | (file->local_name.size > 0 ? DATABASE_FILE : 0u) |
+             (file->is_raw ? RAW : 0u);
     if (hf_bytes_start_with(file->local_name, HF_BYTES_OF_STRING("OPTIONS-")))
         flags |= UNREAD;
     const char *location = hf_check_translate(s->check->verifier, file->uri, translated);
-    /* A completedCheckpoint file has just reported the same handle without its local name. */
+    /* A completedCheckpoint file has just reported the same handle without its local name or layout. */
     struct hf_needed_file *last = s->count > 0 ? &s->at[s->count - 1] : NULL;
     if (last != NULL && (last->flags & DATABASE_FILE) == 0 && last->size == size &&
         strcmp(last->uri, location) == 0) {
         last->flags |= flags;
+        hf_blank_probe_merge(&last->probe, &probe);
         return HF_OK;
     }
     if (s->count >= HF_VERIFY_FILES_MAX || s->text_bytes >= BATCH_TEXT_BYTES_MAX)
@@ -562,7 +610,11 @@ enum hf_status hf_state_files_add(struct hf_state_files *s, const struct hf_stat
         return hf_error_set(err, HF_NO_MEMORY, "out of memory");
     }
     s->at = at;
-    s->at[s->count++] = (struct hf_needed_file){uri, directory_size_of(uri), size, 0, 0, 0, flags};
+    s->at[s->count++] = (struct hf_needed_file){.uri = uri,
+                                                .directory_size = directory_size_of(uri),
+                                                .size = size,
+                                                .probe = probe,
+                                                .flags = flags};
     s->text_bytes += strlen(uri);
     return HF_OK;
 }

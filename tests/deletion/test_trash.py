@@ -284,7 +284,7 @@ class Trash(TrashScenario):
 
     def test_undo_agrees_with_verify_on_a_corrupt_file(self):
         damages = ((lambda path: os.truncate(path, 3), "too short"), (lambda path: self.storage.write(path, b"x" * 99), "too long"),
-                   (lambda path: self.storage.write(path, bytes(36)), "zeros"))
+                   (lambda path: self.storage.write(path, bytes(36)), "zeros"), (lambda path: self.storage.write(path, b"x" * 18 + bytes(18)), "zeros"))
         for storage, (damage, problem) in (*(({}, each) for each in damages), ({"in_bucket": True}, damages[0]), ({"in_hdfs": True}, damages[0])):
             self.sandbox.reset({}, **storage)
             shared = self.state_file(f"{self.cp1}/{JOB_A}/shared")

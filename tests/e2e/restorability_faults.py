@@ -64,7 +64,7 @@ def _files(site: Site, cluster: Cluster) -> Iterator[tuple[str, Path, tuple[str,
     own = [path for path in newest if path not in older]
     yield "_metadata", site.checkpoint(cluster) / "_metadata", _ALL if cluster.backend in ("rocksdb", "heap") else ("missing", "truncated")
     yield "older _metadata", site.checkpoint(cluster, 1) / "_metadata", ("missing", "zero-filled")
-    yield "largest state file", own[0], ("missing", "truncated", "moved")
+    yield "largest state file", own[0], ("missing", "truncated", "moved", "zero-filled", "second half zero-filled")
     if cluster.backend in ("small-files", "merged"):
         yield "smallest state file", own[-1], ("missing", "truncated")
     if cluster.backend == "small-files":
@@ -126,7 +126,8 @@ def _of_cluster(site: Site, cluster: Cluster) -> Iterator[Case]:
 def _of_savepoint(site: Site, form: str) -> Iterator[Case]:
     savepoint, moved, name = site.savepoint(form), site.data / "moved", f"{form.lower()} savepoint"
     state = state_files(site.data, savepoint)[0]
-    for role, path, kinds in (("_metadata", savepoint / "_metadata", ("missing", "truncated", "zero-filled")), ("state file", state, ("missing", "truncated"))):
+    for role, path, kinds in (("_metadata", savepoint / "_metadata", ("missing", "truncated", "zero-filled")),
+                              ("state file", state, ("missing", "truncated", "second half zero-filled"))):
         for kind in kinds:
             yield Case(f"{name}: {role} {kind}", WITH_SAVEPOINTS, partial(_DAMAGE[kind], path), savepoint)
     yield Case(f"{name}: moved", WITH_SAVEPOINTS, partial(savepoint.rename, moved), moved)
@@ -151,10 +152,6 @@ def controls(site: Site) -> list[Case]:
 def limits(site: Site) -> list[Case]:
     """Faults that presence and size do not decide. docs/concepts/restorability.md documents them as limits."""
     cases = []
-    for cluster in CLUSTERS:
-        files = {role: path for role, path, _ in _files(site, cluster)}
-        for kind in ("zero-filled", "second half zero-filled"):
-            cases.append(Case(f"{cluster.name}: largest state file {kind}", cluster, partial(_DAMAGE[kind], files["largest state file"])))
     cluster = BY_NAME["holdfast-merged"]
     same_id = site.checkpoints / BY_NAME[cluster.twin].job / f"chk-{cluster.newest}"
     cases.append(Case(f"{cluster.name}: _metadata of another job with the same checkpoint ID", cluster,

@@ -207,6 +207,124 @@ class InHoldfast(PluginJob):
             self.verify(verdict, *self.cluster)
 
 
+def keyed_metadata(number, managed=b"\0", raw=b"\0"):
+    """Version 3, with one subtask that has these two handles of keyed state."""
+    return struct.pack(">IIqii16xiixii8x", 0x4960672D, 3, number, 0, 1, 1, 128, 1, 0) + managed + raw + bytes(8)
+
+
+def change_set(*values):
+    """Each change is in its own key group."""
+    return struct.pack(">i", len(values)) + b"".join(struct.pack(">iii", 1, group, len(value)) + value for group, value in enumerate(values))
+
+
+class ZeroFilledEnds(PluginJob):
+    """Each case is judged from `_metadata`, and from the checkpoint object."""
+
+    def setUp(self):
+        super().setUp()
+        self.state, self.folder, self.object = self.file("shared"), self.checkpoint(7), self.storage / "c1" / "object"
+        self.uri = f"file:{self.state}"
+        self.submit(recovery_files.graph(JOB))
+        self.assertEqual(self.jm.commit(JOB, 7, pointer=f"file:{self.folder}", properties={"object": f"file:{self.object}"})[0], 200)
+
+    def handles(self, size, offset=None):
+        segment = b"\x0f" + struct.pack(">qqi", offset or 0, size, 1) + utf(self.uri) + utf("logical")
+        return stream(self.uri, size) if offset is None else segment, recovery_files.stream(self.uri, size, offset)
+
+    def describe(self, in_metadata, in_object, part="managed"):
+        (self.folder / "_metadata").write_bytes(keyed_metadata(7, **{part: in_metadata}))
+        self.object.write_bytes(recovery_files.completed(JOB, 7, f"file:{self.folder}", subtask=recovery_files.subtask(**{part: in_object})))
+
+    def database(self, *files):
+        """files: (local name, size) or (local name, size, offset)"""
+        handles = [(name, *self.handles(*place)) for name, *place in files]
+        listed = struct.pack(">i", len(files)) + b"".join(utf(name) + handle for name, handle, _ in handles)
+        self.describe(b"\5" + bytes(8) + utf("backend") + bytes(9) + listed + bytes(4), [recovery_files.table(handle, name) for name, _, handle in handles])
+
+    def key_groups(self, first, offsets, *place, tag=b"\3", part="managed"):
+        in_metadata, in_object = self.handles(*place)
+        self.describe(tag + struct.pack(f">ii{len(offsets)}q", first, len(offsets), *offsets) + in_metadata,
+                      [recovery_files.key_groups(in_object, first, offsets)], part)
+
+    def changelog(self, offsets, size):
+        in_metadata, in_object = self.handles(size)
+        listed = struct.pack(">i", len(offsets)) + b"".join(struct.pack(">q", offset) + in_metadata for offset in offsets)
+        self.describe(b"\x0a" + bytes(8) + listed + bytes(16) + utf("id"), [recovery_files.change_set(in_object, offset) for offset in offsets])
+
+    def judge(self, verdict, content, zeros_from=None, has_object=True):
+        self.state.write_bytes(content[:zeros_from].ljust(len(content), b"\0"))
+        answers = [self.verify(verdict, *subject) for subject in ([self.folder], self.cluster)[:1 + has_object]]
+        for answer in answers:
+            self.assertEqual((f"{self.state} {messages.ZEROS}" in answer["reason"], answer["references"]), (verdict != RESTORABLE, answers[0]["references"]))
+
+    def test_an_sst_file_ends_with_its_magic_number(self):
+        content = b"x" * 5000 + bytes(5000) + b"\xf7\xcf\xf4\x85\xb7\x41\xe2\x88"
+        self.database(("000008.sst", len(content)))
+        self.judge(RESTORABLE, content)
+        self.judge(NOT_RESTORABLE, content, -8)
+        for name in ("MANIFEST-000005", "OPTIONS-000007"):
+            self.database((name, len(content)))
+            self.judge(RESTORABLE, content, -8)
+
+    def test_only_the_referenced_segments_of_a_merged_file_count(self):
+        self.database(("9.sst", 100, 100), ("8.sst", 100, 0), ("OPTIONS-7", 100, 200))
+        self.judge(RESTORABLE, b"x" * 400, 200)
+        self.judge(NOT_RESTORABLE, b"x" * 400, 150)
+        self.key_groups(0, [20, 60], 100, 100)
+        self.judge(RESTORABLE, b"x" * 400, 164)
+        self.judge(NOT_RESTORABLE, b"x" * 400, 160)
+
+    def test_the_last_key_group_of_heap_state_begins_with_its_number(self):
+        for first, size in ((0, 6), (64, 9000)):
+            content = b"header" + struct.pack(">i", first) + b"x" * 90 + struct.pack(">i", first + 1) + bytes(size)
+            self.key_groups(first, [6, 100], len(content))
+            self.judge(RESTORABLE, content)
+            self.judge(NOT_RESTORABLE, content, 50)
+
+    def test_key_group_0_may_consist_of_zeros(self):
+        self.key_groups(0, [6], 16)
+        self.judge(RESTORABLE, b"header" + bytes(10))
+        self.key_groups(1, [6], 16)
+        self.judge(NOT_RESTORABLE, b"header" + bytes(10))
+
+    def test_raw_keyed_state_may_have_zeros_anywhere(self):
+        self.key_groups(0, [0, 100], 200, part="raw")
+        for zeros_from in (50, 0):
+            self.judge(RESTORABLE, b"x" * 200, zeros_from)
+
+    def test_a_canonical_savepoint_ends_with_a_mark_unless_it_is_empty(self):
+        content = b"header" + b"\0\0\0\0\0\1\x81" + struct.pack(">i", 100) + bytes(100) + b"\xff\xff"
+        self.key_groups(0, [0, 6, 0], len(content), tag=b"\7")
+        self.judge(RESTORABLE, content)
+        self.judge(NOT_RESTORABLE, content, -2, has_object=False)
+        self.key_groups(0, [0, 0, 0], 26, tag=b"\7")
+        self.judge(RESTORABLE, b"header" + bytes(20))
+
+    def test_a_change_set_has_no_empty_parts(self):
+        first, second = change_set(b"x" * 100), change_set(b"y" * 40000, b"\1" + bytes(40000))
+        content = b"\0" + first + second
+        self.changelog([len(first), 0], len(content) - 1)
+        self.judge(RESTORABLE, content)
+        for zeros_from in (50, len(first) + 5, len(first) + 13, 20000):
+            self.judge(NOT_RESTORABLE, content, zeros_from)
+        self.judge(RESTORABLE, b"\1" + content[1:], 50)  # compressed
+        self.changelog([0], len(content) - 1)
+        self.judge(RESTORABLE, content, 1 + len(first))  # only another checkpoint needs the second set
+
+    def test_a_mirror_and_a_copy_refuse_the_file(self):
+        content, mirror = b"x" * 200, Path(self.scratch.name) / "mirror"
+        self.key_groups(0, [6, 100], len(content))
+        self.judge(NOT_RESTORABLE, content, 50)
+        self.assertIn(messages.ZEROS, self.cli("checkpoints", "copy", self.folder, f"{mirror}-copy", code=10))
+        done = run("checkpoints", "mirror", self.job, mirror)
+        self.assertEqual((done.returncode, messages.ZEROS in done.stdout + done.stderr, list(mirror.rglob("_metadata"))), (10, True, []))
+        self.judge(RESTORABLE, content)
+        self.cli("checkpoints", "mirror", self.job, mirror)
+        copy, = mirror.rglob(self.state.name)
+        copy.write_bytes(content[:50].ljust(200, b"\0"))
+        self.assertEqual(run("checkpoints", "verify", mirror).returncode, 10)
+
+
 class OnStockFlink(Verifying):
     """The ConfigMaps are read from a file. The directory names need percent-encoding."""
 

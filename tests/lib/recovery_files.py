@@ -85,8 +85,32 @@ def completed(job: str, number: int, pointer: str, files: Sequence[tuple[str, in
     """files, tables (of RocksDB): (URI, size). segments: (URI, offset, size). inline: the _metadata of a checkpoint without a directory."""
     metadata = _file(f"{pointer}/_metadata", 0) if inline is None else _object(_RUNTIME + "state.memory.ByteStreamStateHandle", data=_bytes(inline))
     handles = [_file(*each) for each in files]
-    handles += [_object(_RUNTIME + "state.IncrementalKeyedStateHandle$HandleAndLocalPath", handle=_file(*each), localPath=_string("1.sst")) for each in tables]
-    handles += [_object(_RUNTIME + "state.filemerging.SegmentFileStateHandle", startPos=offset, stateSize=size, filePath=_path(uri))
-                for uri, offset, size in segments]
+    handles += [table(_file(*each), "1.sst") for each in tables]
+    handles += [stream(uri, size, offset) for uri, offset, size in segments]
     return _STREAM + _object(_RUNTIME + "checkpoint.CompletedCheckpoint", checkpointID=number, externalPointer=_string(pointer), job=_id(job),
                              metadataHandle=metadata, operatorStates=_collection(handles), **fields)
+
+
+def stream(uri: str, size: int, offset: int | None = None) -> bytes:
+    """The handle of a file, or with `offset` of a segment of a merged file."""
+    return _file(uri, size) if offset is None else _object(
+        _RUNTIME + "state.filemerging.SegmentFileStateHandle", startPos=offset, stateSize=size, filePath=_path(uri))
+
+
+def table(handle: bytes, name: str) -> bytes:
+    return _object(_RUNTIME + "state.IncrementalKeyedStateHandle$HandleAndLocalPath", handle=handle, localPath=_string(name))
+
+
+def key_groups(handle: bytes, first: int, offsets: Sequence[int]) -> bytes:
+    array = b"\x75" + _class("[J") + struct.pack(f">i{len(offsets)}q", len(offsets), *offsets)
+    groups = _object(_RUNTIME + "state.KeyGroupRangeOffsets", keyGroupRange=_object(_RUNTIME + "state.KeyGroupRange", startKeyGroup=first), offsets=array)
+    return _object(_RUNTIME + "state.KeyGroupsStateHandle", groupRangeOffsets=groups, stateHandle=handle)
+
+
+def change_set(handle: bytes, offset: int) -> bytes:
+    return _object("org.apache.flink.api.java.tuple.Tuple2", f0=handle, f1=_object("java.lang.Long", value=offset))
+
+
+def subtask(managed: Sequence[bytes] = (), raw: Sequence[bytes] = ()) -> bytes:
+    """Keyed state, for a field of completed()."""
+    return _object(_RUNTIME + "checkpoint.OperatorSubtaskState", managedKeyedState=_collection(managed), rawKeyedState=_collection(raw))
