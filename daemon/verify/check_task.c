@@ -16,8 +16,8 @@ static void history_wire(struct hf_wire *w, struct hf_job_history *history)
 
 static void recovery_wire(struct hf_wire *w, struct hf_job_recovery *r)
 {
-    const char **texts[] = {&r->job,        &r->graph_uri, &r->blob_dir,
-                            &r->handle_uri, &r->object,    &r->checkpoint};
+    const char **texts[] = {&r->job,    &r->graph_uri,  &r->blob_dir, &r->handle_uri,
+                            &r->object, &r->checkpoint, &r->state_id};
 
     for (size_t i = 0; i < HF_COUNT_OF(texts); i++)
         hf_wire_borrowed(w, texts[i]);
@@ -39,6 +39,7 @@ void hf_check_order_wire(struct hf_wire *w, struct hf_check_order *order)
         HF_WIRE(w, job->retained[i]); /* the next lines replace its pointers */
         hf_wire_borrowed(w, &job->retained[i].uri);
         hf_wire_borrowed(w, &job->retained[i].object);
+        hf_wire_borrowed(w, &job->retained[i].state_id);
     }
     history_wire(w, order->history);
     HF_WIRE(w, order->known_at);

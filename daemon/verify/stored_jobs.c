@@ -16,7 +16,6 @@
 #include "gc/formats/handle.h"
 #include "gc/recovery_choice.h"
 #include "loop/background.h"
-#include "maintenance/roots/checkpoint_object.h"
 #include "maintenance/verify/stock_flink.h"
 #include "rpc/jobs/zookeeper_jobs.h"
 #include "rpc/patterns.h"
@@ -36,13 +35,8 @@ enum { PATH_SIZE = HF_ZNODE_PATH_MAX + 128 };
 
 static void catalog_entry_add(struct hf_running_job *job, const struct hf_checkpoint_info *info)
 {
-    hf_auto_free char *object = NULL;
-
-    if (hf_checkpoint_object_stored(info->properties, &object) != HF_OK)
-        hf_error_set(&job->recovery.obstacle, HF_NO_MEMORY, "out of memory");
-    else
-        hf_running_job_add_entry(job, info->id, info->completed_ms, info->pointer, object,
-                                 info->inline_.size > 0);
+    hf_running_job_add_entry(job, info->id, info->completed_ms, info->pointer, info->properties,
+                             info->inline_.size > 0);
 }
 
 /* `list` is "discards" or "checkpoints". */

@@ -14,9 +14,9 @@ static bool requires_claim(const json_t *candidate)
 /* A copy without the members that only the selection uses. JSON null for NULL. */
 static json_t *candidate_json(json_t *candidate)
 {
-    static const char *const internal[] = {"origin",    "written_ms", "handle",         "unread",
-                                           "why",       "warning",    "doubt",          "demoted",
-                                           "displaced", "rival",      "is_rival_higher"};
+    static const char *const internal[] = {
+        "origin",  "written_ms", "handle", "unread",          "why",     "warning", "doubt",
+        "demoted", "displaced",  "rival",  "is_rival_higher", "state_id"};
     json_t *copy = json_copy(candidate);
 
     for (size_t i = 0; i < HF_COUNT_OF(internal); i++)

@@ -125,9 +125,11 @@ static json_t *stored_candidate(const json_t *checkpoint)
     const char *type = hf_json_text(json_object_get(checkpoint, "properties"), "type");
     const char *pointer = hf_json_text(checkpoint, "pointer");
     const char *quarantined = hf_text_or(hf_json_text(checkpoint, "quarantined"), NULL);
+    const char *state_id = hf_verify_state_id(json_object_get(checkpoint, "properties"),
+                                              (uint64_t)hf_json_int(checkpoint, "completed_ms"));
 
     return json_pack(
-        "{s:s*, s:I, s:I, s:I, s:b, s:s, s:o*}", "path",
+        "{s:s, s:s*, s:I, s:I, s:I, s:b, s:s, s:o*}", "state_id", state_id, "path",
         strchr(pointer, '/') != NULL ? pointer : NULL, "id", hf_json_int(checkpoint, "id"),
         "completed_ms", hf_json_int(checkpoint, "completed_ms"), "size",
         hf_json_int(checkpoint, "size"), "savepoint", strstr(type, "SAVEPOINT") != NULL, "why",

@@ -775,11 +775,12 @@ static enum hf_restorability verify(const struct search *s, json_t *candidate, s
     }
     /* With the ID, the verifier also notices the _metadata of another checkpoint. */
     if (path[0] != '\0' && id_of(candidate) != 0 && !is_savepoint(candidate))
-        hf_verify_job(
-            s->verifier,
-            &(struct hf_job_recovery){
-                .job = s->job, .checkpoint_id = (uint64_t)id_of(candidate), .checkpoint = path},
-            &v);
+        hf_verify_job(s->verifier,
+                      &(struct hf_job_recovery){.job = s->job,
+                                                .checkpoint_id = (uint64_t)id_of(candidate),
+                                                .checkpoint = path,
+                                                .state_id = hf_json_text(candidate, "state_id")},
+                      &v);
     else if (path[0] != '\0')
         hf_verify_checkpoint(s->verifier, path, &v);
     else

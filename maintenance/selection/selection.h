@@ -8,6 +8,7 @@
  *   path          the directory. Absent: the source knows only the ID.
  *   id, completed_ms, savepoint
  *   handle        stock Flink's completedCheckpoint file, which explains an absent path
+ *   state_id      see hf_verify_state_id
  *   unread        why the source could not read that file
  *   why           replaces the default explanation if the candidate is the newest
  *   warning       reported if the candidate is chosen

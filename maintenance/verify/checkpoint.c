@@ -13,6 +13,9 @@
 
 static const char METADATA[] = "/_metadata";
 
+/* The bytes of a state ID that are compared (docs/reference/http-api.md). */
+enum { STATE_ID_SIZE_MAX = 63 };
+
 /* Flink accepts a checkpoint's directory, with or without a final slash, or its `_metadata`. */
 static bool set_directory(struct hf_check *c, const char *uri, char metadata[HF_GC_FILES_PATH_MAX])
 {
@@ -130,7 +133,38 @@ static void report_unusable(struct hf_check *c, const struct hf_state_files *fil
         hf_check_problem(c, HF_NOT_RESTORABLE, metadata, "%s", problem);
 }
 
-static bool read_metadata(struct hf_check *c, const char *uri, struct hf_state_files *files)
+/* Searches the bytes of a source while a parser reads them. */
+struct text_search {
+    const struct hf_metadata_source *source;
+    struct hf_bytes text; /* at most STATE_ID_SIZE_MAX bytes */
+    bool is_found;
+    /* The end of the earlier bytes, for a text that spans two reads. */
+    uint8_t seam[2 * STATE_ID_SIZE_MAX];
+    size_t seam_size;
+};
+
+static enum hf_status search_read(void *arg, void *out, size_t size, size_t *out_size,
+                                  struct hf_error *err)
+{
+    struct text_search *s = arg;
+
+    enum hf_status status = s->source->read(s->source->arg, out, size, out_size, err);
+    if (status != HF_OK || s->is_found)
+        return status;
+    const size_t edge = *out_size < STATE_ID_SIZE_MAX ? *out_size : STATE_ID_SIZE_MAX;
+    memcpy(s->seam + s->seam_size, out, edge);
+    s->is_found = memmem(s->seam, s->seam_size + edge, s->text.data, s->text.size) != NULL ||
+                  memmem(out, *out_size, s->text.data, s->text.size) != NULL;
+    const size_t kept =
+        s->seam_size < STATE_ID_SIZE_MAX - edge ? s->seam_size : STATE_ID_SIZE_MAX - edge;
+    memmove(s->seam, s->seam + s->seam_size - kept, kept);
+    memcpy(s->seam + kept, (const uint8_t *)out + *out_size - edge, edge);
+    s->seam_size = kept + edge;
+    return HF_OK;
+}
+
+static bool read_metadata(struct hf_check *c, const char *uri, struct hf_state_files *files,
+                          struct text_search *search)
 {
     struct reading r = {c->out, files};
     const struct hf_metadata_visitor visitor = {.arg = &r,
@@ -163,7 +197,9 @@ static bool read_metadata(struct hf_check *c, const char *uri, struct hf_state_f
     c->metadata_ms = at.entry.modified_ms;
     if (c->out->completed_ms == 0)
         c->out->completed_ms = at.entry.modified_ms;
-    status = hf_metadata_read(&file.source, &visitor, &why);
+    search->source = &file.source;
+    status = hf_metadata_read(&(struct hf_metadata_source){search, search_read}, &visitor, &why);
+    search->source = NULL;
     hf_file_source_close(&file);
     if (status == HF_INVALID && !file.failed && at.entry.size == 0)
         report_unusable(c, files, metadata,
@@ -183,15 +219,26 @@ static void check_metadata(struct hf_check *c, const struct hf_job_recovery *job
     json_auto_t *misplaced = job->snapshots != NULL ? json_object() : NULL;
     struct hf_state_files files = {
         .check = c, .misplaced = misplaced, .object_failure = object_failure};
+    const char *state_id = hf_text_or(job->state_id, "");
+    struct text_search search = {
+        .text = {(const uint8_t *)state_id, strnlen(state_id, STATE_ID_SIZE_MAX)},
+        .is_found = state_id[0] == '\0'};
     char problem[128];
 
-    if (!read_metadata(c, job->checkpoint, &files)) {
+    if (!read_metadata(c, job->checkpoint, &files, &search)) {
         hf_state_files_release(&files);
     } else if (hf_check_has_id(job) && job->checkpoint_id != c->out->checkpoint_id) {
         snprintf(problem, sizeof problem,
                  "has the _metadata of checkpoint %" PRIu64 " instead of %" PRIu64,
                  c->out->checkpoint_id, job->checkpoint_id);
         report_unusable(c, &files, c->out->directory, problem);
+        hf_state_files_release(&files);
+    } else if (!search.is_found) {
+        /* Neither Flink nor the plugin notices that, and the job would resume from the wrong state. */
+        report_unusable(
+            c, &files, c->out->directory,
+            "has the _metadata of another job or run: it lacks the state ID that the job "
+            "committed. Restore from an older checkpoint or a savepoint");
         hf_state_files_release(&files);
     } else if (json_object_size(misplaced) > 0) {
         hf_misplaced_find(&files, job);
@@ -279,7 +326,8 @@ bool hf_verify_metadata(struct hf_verifier *verifier, const char *uri, struct hf
 {
     struct hf_check c;
 
-    if (!hf_check_begin(&c, verifier, out) || !read_metadata(&c, uri, NULL))
+    if (!hf_check_begin(&c, verifier, out) ||
+        !read_metadata(&c, uri, NULL, &(struct text_search){.is_found = true}))
         return false;
     hf_check_problem(&c, HF_NOT_CHECKED, "", "the state files were not checked");
     return true;

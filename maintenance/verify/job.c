@@ -37,10 +37,17 @@ void hf_job_recovery_add_snapshot(struct hf_job_recovery *job, struct hf_bytes p
         hf_error_set(&job->obstacle, HF_NO_MEMORY, "out of memory");
 }
 
+const char *hf_verify_state_id(const json_t *properties, uint64_t completed_ms)
+{
+    return completed_ms != 0 ? hf_json_text(properties, "state_id") : "";
+}
+
 void hf_job_recovery_set_entry(struct hf_job_recovery *job, const json_t *entry,
                                const json_t *lists)
 {
     static const char *const names[] = {"discards", "checkpoints"};
+    const char *state_id = hf_verify_state_id(json_object_get(entry, "properties"),
+                                              (uint64_t)hf_json_int(entry, "completed_ms"));
     const json_t *other;
     size_t i;
 
@@ -48,6 +55,7 @@ void hf_job_recovery_set_entry(struct hf_job_recovery *job, const json_t *entry,
     job->is_checkpoint_zero = job->checkpoint_id == 0;
     job->checkpoint = hf_job_recovery_keep(job, HF_BYTES_OF_STRING(hf_json_text(entry, "pointer")));
     job->object = hf_job_recovery_keep(job, HF_BYTES_OF_STRING(hf_checkpoint_object(entry)));
+    job->state_id = hf_job_recovery_keep(job, HF_BYTES_OF_STRING(state_id));
     job->lacks_metadata = hf_json_text(entry, "inline")[0] == '\0';
     for (size_t k = 0; k < HF_COUNT_OF(names); k++) {
         json_array_foreach(json_object_get(lists, names[k]), i, other)

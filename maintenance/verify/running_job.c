@@ -17,6 +17,7 @@ static void recovery_set(struct hf_job_recovery *recovery, const struct hf_retai
     recovery->handle_uri = c->is_handle ? c->uri : NULL;
     recovery->checkpoint = c->is_handle ? NULL : c->uri;
     recovery->object = c->object;
+    recovery->state_id = c->state_id;
     recovery->lacks_metadata = c->lacks_metadata;
 }
 
@@ -46,12 +47,22 @@ void hf_running_job_add(struct hf_running_job *job, uint64_t id, uint64_t comple
 }
 
 void hf_running_job_add_entry(struct hf_running_job *job, uint64_t id, uint64_t completed_ms,
-                              struct hf_bytes pointer, const char *object, bool has_inline)
+                              struct hf_bytes pointer, struct hf_bytes properties, bool has_inline)
 {
     struct hf_retained c = {.id = id, .completed_ms = completed_ms, .lacks_metadata = !has_inline};
+    json_auto_t *parsed = properties.size > 0
+                              ? json_loadb((const char *)properties.data, properties.size, 0, NULL)
+                              : json_object();
 
+    if (parsed == NULL) {
+        hf_error_set(&job->recovery.obstacle, HF_NO_MEMORY, "out of memory");
+        return;
+    }
     c.uri = hf_job_recovery_keep(&job->recovery, pointer);
-    c.object = hf_job_recovery_keep(&job->recovery, HF_BYTES_OF_STRING(object));
+    c.object =
+        hf_job_recovery_keep(&job->recovery, HF_BYTES_OF_STRING(hf_json_text(parsed, "object")));
+    c.state_id = hf_job_recovery_keep(&job->recovery,
+                                      HF_BYTES_OF_STRING(hf_verify_state_id(parsed, completed_ms)));
     retained_add(job, &c);
 }
 

@@ -28,9 +28,10 @@ struct hf_retained {
     uint64_t id;
     uint64_t completed_ms; /* 0: unknown */
     bool is_handle;        /* `uri` is a completedCheckpoint file, not an external pointer */
-    const char *uri;       /* in recovery.memory, as is `object` */
+    const char *uri;       /* in recovery.memory, as are the texts below */
     /* See struct hf_job_recovery. */
     const char *object;
+    const char *state_id;
     bool lacks_metadata;
 };
 
@@ -43,9 +44,9 @@ struct hf_running_job {
 /* Adds a retained checkpoint, in any order. The newest becomes that of job->recovery. */
 void hf_running_job_add(struct hf_running_job *job, uint64_t id, uint64_t completed_ms,
                         bool is_handle, struct hf_bytes uri);
-/* The same for an entry of the plugin. `object` is "" if it has none. */
+/* The same for an entry of the plugin. `properties` is the JSON text that it has committed. */
 void hf_running_job_add_entry(struct hf_running_job *job, uint64_t id, uint64_t completed_ms,
-                              struct hf_bytes pointer, const char *object, bool has_inline);
+                              struct hf_bytes pointer, struct hf_bytes properties, bool has_inline);
 
 struct hf_suspect {
     uint64_t path;     /* its hash */

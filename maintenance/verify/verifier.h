@@ -153,6 +153,8 @@ struct hf_job_recovery {
     const char *handle_uri;
     const char *object;
     const char *checkpoint;
+    /* See hf_verify_state_id. A _metadata without this text is of another job or run. */
+    const char *state_id;
     /* Without `checkpoint`: the HA store has no copy of the _metadata either. */
     bool lacks_metadata;
     /* [uri]: the pointers of the job's discards and retained checkpoints, where the plugin looks for
@@ -175,6 +177,10 @@ const char *hf_job_recovery_keep(struct hf_job_recovery *job, struct hf_bytes by
  * API's "checkpoints" and "discards". The texts are copied. */
 void hf_job_recovery_set_entry(struct hf_job_recovery *job, const json_t *entry,
                                const json_t *lists);
+/* The state ID in an entry's properties, which is borrowed, or "" if `_metadata` need not contain it.
+ * The snapshot that a job was started from has no completion time, and Flink may have given its
+ * handles new IDs. */
+const char *hf_verify_state_id(const json_t *properties, uint64_t completed_ms);
 /* Appends to `snapshots`. A pointer that is not a path is skipped. */
 void hf_job_recovery_add_snapshot(struct hf_job_recovery *job, struct hf_bytes pointer);
 

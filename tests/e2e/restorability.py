@@ -71,14 +71,14 @@ class Run:
         require(is_harmless or not is_control, f"Flink does not restore the undamaged job: {flink}")
         if not is_control:
             self.counts.update({"faults": 1, "harmless faults": is_harmless, "verdicts": len(comparisons)})
-        mismatches = [str(comparison) for comparison in comparisons if not comparison.matches]
+        mismatches = []
+        for comparison in (each for each in comparisons if not each.matches):
+            if comparison.command in case.limits:
+                self.counts["limits that differ from Flink"] += 1
+                print(f"  documented limit: {case.name}: {comparison}", flush=True)
+            else:
+                mismatches.append(str(comparison))
         require(not mismatches, "; ".join(mismatches))
-
-    def _limit(self, case: Case) -> None:
-        """Reported, and neither passed nor failed."""
-        differing = [comparison.command for comparison in self._compare(case)[1] if not comparison.matches]
-        self.counts["limits that differ from Flink" if differing else "limits that match Flink"] += 1
-        print(f"  documented limit: {case.name}: {'differs from Flink in ' + ', '.join(differing) if differing else 'matches Flink'}", flush=True)
 
     def _check(self, name: str, check: Callable[[], None]) -> None:
         if not re.search(self.args.only, name):
@@ -100,15 +100,12 @@ class Run:
         site = self.site
         site.write(self.oracle)
         site.reset(CLUSTERS[0])
-        controls, faults, limits = restorability_faults.controls(site), restorability_faults.faults(site), restorability_faults.limits(site)
+        controls, faults = restorability_faults.controls(site), restorability_faults.faults(site)
         copies = list(restorability_copy.checks(site, self.oracle, s3))
         for case in self._sample(controls):
             self._check(case.name, partial(self._fault, case, is_control=True))
         for case in self._sample(faults):
             self._check(case.name, partial(self._fault, case))
-        for case in limits if self.args.share >= 1 else []:
-            if re.search(self.args.only, case.name):
-                self._limit(case)
         for name, check in self._sample(copies):
             self._check(name, check)
         claims: list[tuple[str, Callable[[], None]]] = [

@@ -17,6 +17,8 @@ class Case(NamedTuple):
     plant: Callable[[], object]
     #: A savepoint or a relocated checkpoint to restore by its path. None: the case is about the cluster's job and its retained checkpoints.
     path: Path | None = None
+    #: The commands that cannot know of the fault, as docs/concepts/restorability.md documents. Their differences are only reported.
+    limits: tuple[str, ...] = ()
 
     def paths(self, site: Site) -> list[Path]:
         """What a user could restore from, newest first."""
@@ -138,22 +140,22 @@ def _of_savepoint(site: Site, form: str) -> Iterator[Case]:
     yield Case(f"{name}: _metadata moved without its state files", WITH_SAVEPOINTS, move_only_metadata, moved)
 
 
+def _same_checkpoint_id(site: Site) -> Iterator[Case]:
+    """Only the HA metadata shows which job an intact _metadata belongs to."""
+    cluster, limits = BY_NAME["holdfast-merged"], ("restore-advice --folder",)
+    name, ours = "_metadata of another job with the same checkpoint ID", site.checkpoint(cluster) / "_metadata"
+    replace = partial(shutil.copyfile, site.checkpoints / BY_NAME[cluster.twin].job / f"chk-{cluster.newest}" / "_metadata")
+    yield Case(f"{cluster.name}: {name}", cluster, partial(replace, ours), limits=limits)
+    yield Case(f"{cluster.name}: checkpoint object missing, {name}", cluster, partial(_without, site.object(cluster), replace, ours), limits=limits)
+
+
 def faults(site: Site) -> list[Case]:
     """Requires the undamaged site."""
-    return [*(case for cluster in CLUSTERS for case in _of_cluster(site, cluster)), *(case for form in SAVEPOINT_FORMATS for case in _of_savepoint(site, form))]
+    return [*(case for cluster in CLUSTERS for case in _of_cluster(site, cluster)), *_same_checkpoint_id(site),
+            *(case for form in SAVEPOINT_FORMATS for case in _of_savepoint(site, form))]
 
 
 def controls(site: Site) -> list[Case]:
     """Nothing is damaged."""
     return [*(Case(f"{cluster.name}: intact", cluster, lambda: None) for cluster in CLUSTERS),
             *(Case(f"{form.lower()} savepoint: intact", WITH_SAVEPOINTS, lambda: None, site.savepoint(form)) for form in SAVEPOINT_FORMATS)]
-
-
-def limits(site: Site) -> list[Case]:
-    """Faults that presence and size do not decide. docs/concepts/restorability.md documents them as limits."""
-    cases = []
-    cluster = BY_NAME["holdfast-merged"]
-    same_id = site.checkpoints / BY_NAME[cluster.twin].job / f"chk-{cluster.newest}"
-    cases.append(Case(f"{cluster.name}: _metadata of another job with the same checkpoint ID", cluster,
-                      partial(shutil.copyfile, same_id / "_metadata", site.checkpoint(cluster) / "_metadata")))
-    return cases

@@ -190,6 +190,40 @@ class InHoldfast(PluginJob):
         (self.job / "chk-7/_metadata").write_bytes(metadata(3))
         self.assertIn("checkpoint 3 instead of 7", self.verify(NOT_RESTORABLE, *self.cluster)["reason"])
 
+    def test_the_state_id_reveals_the_metadata_of_another_job(self):
+        self.submit(recovery_files.graph(JOB))
+        own, stored = self.file("chk-7"), self.storage / "c1" / "object"
+        self.commit(6, f"file:{self.checkpoint(6)}", 2)
+        folder = self.checkpoint(7, private=[own])
+        self.assertEqual(self.jm.commit(JOB, 7, pointer=f"file:{folder}", num_retained=2, properties={"state_id": own.name, "object": f"file:{stored}"})[0], 200)
+
+        def judge(verdict, advised):
+            self.verify(verdict, *self.cluster)
+            fleet = run("checkpoints", "verify", "-A", *self.cluster[1:], "-o", "json")
+            self.assertEqual([job["recovery"]["verdict"] for job in json.loads(fleet.stdout)["jobs"]], [verdict])
+            advice = self.cli("checkpoints", "restore-advice", *self.cluster, "-o", "json")
+            self.assertEqual((json.loads(advice)["jobs"][0]["restore"]["from"]["id"], "state_id" in advice), (advised, False))
+        judge(RESTORABLE, 7)
+        self.checkpoint(7, private=[self.file("chk-7", job=self.dir / OTHER)])
+        judge(NOT_RESTORABLE, 6)
+        self.verify(RESTORABLE, folder)
+        stored.write_bytes(recovery_files.completed(JOB, 7, f"file:{folder}", files=[(f"file:{own}", 10)]))
+        judge(RESTORABLE, 6)
+
+    def test_a_state_id_is_found_across_two_reads(self):
+        self.submit(recovery_files.graph(JOB))
+        state_id, folder = str(uuid.uuid4()), self.checkpoint(7)
+        self.assertEqual(self.jm.commit(JOB, 7, pointer=f"file:{folder}", properties={"state_id": state_id})[0], 200)
+        for padding in range(65400, 65480, 10):
+            inline = b"\3" + bytes(8) + b"\1" + utf("inline") + struct.pack(">i", padding + 36) + bytes(padding) + state_id.encode()
+            (folder / "_metadata").write_bytes(keyed_metadata(7, inline))
+            self.verify(RESTORABLE, *self.cluster)
+
+    def test_the_snapshot_that_a_job_started_from_need_not_contain_its_state_id(self):
+        self.submit(recovery_files.graph(JOB))
+        self.assertEqual(self.jm.commit(JOB, 7, pointer=f"file:{self.checkpoint(7)}", started_ms=0, completed_ms=0, properties={"state_id": str(uuid.uuid4())})[0], 200)
+        self.verify(RESTORABLE, *self.cluster)
+
     def test_a_job_without_a_checkpoint_needs_its_restore_path(self):
         state = self.file("shared", job=self.dir / OTHER)
         self.submit(recovery_files.graph(JOB, restore_path=f"file:{self.checkpoint(4, job=self.dir / OTHER, shared=[state])}/_metadata"))
