@@ -281,7 +281,9 @@ static void print_text(const struct command *c)
                      v->type[0] != '-' ? v->type : "checkpoint", v->checkpoint_id, v->references,
                      hf_cli_bytes((json_int_t)v->bytes, bytes));
     hf_cli_print(out, "%s%s\n", hf_restorability_name(v->verdict),
-                 v->verdict == HF_RESTORABLE ? " (all files exist and are complete)" : "");
+                 v->verdict == HF_RESTORABLE
+                     ? " (all files exist; the content of state files is not verified)"
+                     : "");
 }
 
 static int verify_one(struct hf_cli *cli)
@@ -348,7 +350,9 @@ const struct hf_cli_command hf_command_checkpoints_verify = {
         "applies to "
         "the job's next recovery, and covers the job graph, the JARs and the latest checkpoint. "
         "JOB is optional if the cluster has one job. With ID, only that retained checkpoint is "
-        "verified. State files are checked for presence and size, not for their content. With -A "
+        "verified. State files are checked for presence and size, and on some storages for zeros. "
+        "Their content is not verified, because Flink records no checksums, so a restorable "
+        "checkpoint can still have a corrupt state file. With -A "
         "or -n and no arguments, all unfinished jobs are verified. The daemon then checks the "
         "jobs, unless --kubernetes or --zookeeper is given.",
     .run = run_verify,

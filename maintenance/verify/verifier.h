@@ -2,8 +2,8 @@
  * docs/concepts/restorability.md.
  *
  * The verifier reads what Flink reads to start a job, resolves paths as Flink will, and checks that
- * each state file exists with its recorded size. It does not verify the content of state files.
- * All calls block, and one verifier serves one thread. */
+ * each state file exists with its recorded size. Of their content, it detects only certain
+ * zeros (gc/formats/blank_files.h). All calls block, and one verifier serves one thread. */
 #ifndef HF_MAINTENANCE_VERIFY_VERIFIER_H
 #define HF_MAINTENANCE_VERIFY_VERIFIER_H
 

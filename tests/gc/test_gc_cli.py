@@ -427,8 +427,8 @@ class Folders(Base):
         self.assertEqual([(entry["job"], entry["id"], entry["state"]) for entry in listed],
                          [(OTHER, 7, messages.STATE_INCOMPLETE), (JOB, 6, messages.STATE_INCOMPLETE),
                           (JOB, 5, "whole")])
-        self.assertIn("all files exist", self.cli("checkpoints", "verify", self.job / "chk-5"))
-        self.assertIn("all files exist", self.cli("checkpoints", "verify", self.checkpoint(
+        self.assertIn(messages.FILES_EXIST, self.cli("checkpoints", "verify", self.job / "chk-5"))
+        self.assertIn(messages.FILES_EXIST, self.cli("checkpoints", "verify", self.checkpoint(
             1, job=Path(self.scratch.name) / "my savepoints", shared=[self.file("of 1 May", job=self.dir / OTHER)])))
         self.cli("checkpoints", "verify", self.job / "chk-6", code=10)
         done = subprocess.run([CLI, "checkpoints", "verify", "-o", "json", self.dir / OTHER / "chk-7"], capture_output=True)

@@ -75,6 +75,10 @@ class Directories(Verifying):
         self.each_fault([self.shared, self.own, self.folder / "_metadata"], check)
         self.assertEqual(self.verify(RESTORABLE, self.folder)["notes"], [])
 
+    def test_the_output_states_that_content_is_not_verified(self):
+        self.assertIn(messages.FILES_EXIST, self.cli("checkpoints", "verify", self.folder))
+        self.assertIn("checksums", self.cli("checkpoints", "verify", "--help"))
+
     def test_a_longer_file_has_been_replaced(self):
         for path in (self.own, self.shared):
             os.truncate(path, 51)
