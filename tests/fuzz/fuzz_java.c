@@ -1,4 +1,5 @@
 /* Java object streams: everything that is read can be walked. */
+#include "gc/formats/blank_files.h"
 #include "gc/formats/ha_files.h"
 #include "gc/formats/java.h"
 #include "tests/fuzz/fuzz.h"
@@ -43,6 +44,7 @@ static enum hf_status on_file(void *arg, const struct hf_state_file *file, struc
     (void)arg;
     (void)err;
     hf_assert(strlen(file->uri) < HF_GC_FILES_PATH_MAX);
+    hf_assert(hf_blank_probe_of(file).size <= HF_BLANK_HEAD_SIZE);
     return HF_OK;
 }
 
@@ -51,7 +53,7 @@ static void read_ha_files(struct hf_bytes input)
     struct hf_bytes left = input;
     const struct hf_metadata_source source = hf_metadata_source_of(&left);
     struct hf_graph_file graph = {.blob = on_blob};
-    struct hf_completed_file completed = {.file = on_file};
+    struct hf_completed_file completed = {.file = on_file, .layout = on_file};
     struct hf_error err = {0};
 
     hf_assert(hf_graph_file_read(&source, &graph, &err) == HF_OK || err.text[0] != '\0');

@@ -1,5 +1,6 @@
 /* `_metadata`: in pieces and whole the same, and what is told lies in what was read. */
 #include "base/hash.h"
+#include "gc/formats/blank_files.h"
 #include "gc/formats/keyed_header.h"
 #include "gc/formats/metadata.h"
 #include "tests/fuzz/fuzz.h"
@@ -99,6 +100,19 @@ static enum hf_status read_once(struct input *in, size_t piece)
     return status;
 }
 
+/* The same input as a changelog file. */
+static bool is_blank_changelog(struct input *in, size_t piece)
+{
+    const struct hf_metadata_source source = {in, input_read};
+    bool is_blank = false;
+
+    in->at = 0;
+    in->piece = piece;
+    hf_assert(hf_blank_is_in_change_set(&source, in->size % 4, &is_blank, NULL) == HF_OK);
+    hf_assert(!is_blank || in->data[in->size - 1] == 0);
+    return is_blank;
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     struct input in = {.data = data, .size = size};
@@ -107,5 +121,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     enum hf_status pieces = read_once(&in, 1 + size / 7);
 
     hf_assert(whole == pieces && told == in.told);
+    hf_assert(is_blank_changelog(&in, SIZE_MAX) == is_blank_changelog(&in, 1 + size / 7));
     return 0;
 }
