@@ -24,6 +24,7 @@ import java.io.FileNotFoundException;
 import java.io.IOException;
 import java.io.InputStream;
 import java.io.Serializable;
+import java.nio.charset.StandardCharsets;
 import java.util.ArrayList;
 import java.util.Base64;
 import java.util.Collection;
@@ -55,7 +56,7 @@ final class MetadataFallback {
     }
 
     /**
-     * {@code listed} is the job's checkpoint list. Throws {@link Unreadable} if {@code _metadata} is missing or corrupt, or if the
+     * {@code listed} is the job's checkpoint list. Throws {@link Unreadable} if {@code _metadata} is missing, corrupt or foreign, or if the
      * location of a file is unknown and the checkpoint {@code mustBeComplete}. After any other exception, a retry may succeed.
      */
     CompletedCheckpoint rebuild(JsonNode entry, JsonNode listed, boolean mustBeComplete) throws IOException {
@@ -81,6 +82,11 @@ final class MetadataFallback {
             throw new Unreadable("its _metadata belongs to checkpoint " + metadata.getCheckpointId(), null);
         }
         boolean isRestored = CheckpointCodec.isRestored(entry);
+        /* Flink may have given the handles of a restored snapshot new IDs. */
+        String stateId = isRestored ? "" : entry.path("properties").path(CheckpointCodec.STATE_ID).asText("");
+        if (!stateId.isEmpty() && !new String(bytes, StandardCharsets.ISO_8859_1).contains(stateId)) {
+            throw new Unreadable("its _metadata belongs to another job or run: it lacks the state ID " + stateId, null);
+        }
         Map<OperatorID, OperatorState> operators = new HashMap<>();
         for (OperatorState each : withHandleIds(withCorrectPaths(metadata.getOperatorStates(), listed, mustBeComplete), listed)) {
             if (!isRestored || hasState(each)) { /* Flink rejects an unknown operator even if it has no state */

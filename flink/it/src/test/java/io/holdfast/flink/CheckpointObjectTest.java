@@ -226,6 +226,14 @@ class CheckpointObjectTest extends Leading {
     }
 
     @Test
+    void metadata_of_another_run_does_not_replace_the_object() throws Exception {
+        add(store(), snapshot("chk-2", 2, 5, OWNED, keyed(1, States.file(folder.resolve("shared/sst")))));
+        Files.delete(object(JOB, 2));
+        snapshot("chk-2", 2, 5, OWNED, keyed(1, States.file(folder.resolve("shared/other"))));
+        assertTrue(assertThrows(IOException.class, this::recovered).getMessage().contains("another job or run"));
+    }
+
+    @Test
     void restored_snapshot_without_an_object_is_left_to_flink() throws Exception {
         CompletedCheckpoint restored = snapshot("savepoint", 3, 0, OWNED, keyed(1, savepointFile()), keyed(2, savepointFile()));
         submit(folder.resolve("savepoint/_metadata"));
