@@ -62,89 +62,6 @@ enum hf_status hf_pending_notes_write(struct hf_files_by_uri *storages, json_t *
     return status;
 }
 
-/* The next three functions follow the rules of hf_borrower_note_add. */
-static bool needs_no_note(const struct hf_location *lender, const char *borrower)
-{
-    char directory[HF_GC_FILES_PATH_MAX];
-    char parent[HF_GC_FILES_PATH_MAX];
-    struct hf_location other;
-
-    if (hf_borrower_daemon(borrower, (char[HF_BORROWER_ID_SIZE]){0}) != NULL ||
-        !hf_location_init(&other, borrower))
-        return false;
-    hf_location_parent(lender->resolved, directory);
-    hf_location_parent(other.resolved, parent);
-    const bool is_beside =
-        strcmp(directory, other.resolved) == 0 ||
-        (strcmp(directory, parent) == 0 &&
-         hf_gc_job_is_valid(HF_BYTES_OF_STRING(hf_location_name(other.resolved))));
-    hf_location_release(&other);
-    return is_beside;
-}
-
-static enum hf_status check_directory(struct hf_gc_files *files, const char *directory,
-                                      const char *lender, const char *borrower,
-                                      struct hf_error *err)
-{
-    char path[HF_GC_FILES_PATH_MAX];
-    char job[HF_DIGEST_SIZE];
-    char digest[HF_DIGEST_SIZE];
-    struct hf_gc_entry entry;
-    struct hf_error why = {0};
-
-    hf_digest_of(HF_BYTES_OF_STRING(borrower), digest);
-    if (hf_gc_path(path, &why, "%s/" HF_BORROWER_NOTES "/%s.%.32s", directory,
-                   hf_lender_id(lender, job), digest) != HF_OK)
-        return hf_error_set(err, HF_CONFLICT, "%s", why.text);
-    const enum hf_status found = files->ops->stat(files, path, &entry, &why);
-    if (found == HF_OK)
-        return HF_OK;
-    if (files == hf_files_folder())
-        return hf_files_folder_check_create(path, &why) == HF_OK
-                   ? HF_OK
-                   : hf_error_set(err, HF_CONFLICT, "%s", why.text);
-    return found == HF_NOT_FOUND
-               ? hf_error_set(err, HF_UNKNOWN, "the permission to write a note beside %.300s",
-                              lender)
-               : hf_error_set(err, HF_UNAVAILABLE, "%.300s cannot be read from here", lender);
-}
-
-static enum hf_status check_note(struct hf_files_by_uri *storages, const struct hf_location *lender,
-                                 const char *borrower, bool is_created, struct hf_error *err)
-{
-    const char *uri = lender->resolved;
-    char directory[HF_GC_FILES_PATH_MAX];
-    char home[HF_GC_FILES_PATH_MAX];
-    struct hf_gc_files *files;
-    struct hf_error why = {0};
-
-    if (needs_no_note(lender, borrower) || (!is_created && is_deleted(lender->spelled)))
-        return HF_OK;
-    if (!lender->is_visible && !is_created && !hf_uri_is_remote(uri))
-        return hf_error_set(err, HF_CONFLICT, "%.300s is not mounted here", uri);
-    if (hf_files_by_uri_find(storages, uri, &files, directory, &why) != HF_OK)
-        return hf_error_set(err, HF_CONFLICT, "%s", why.text);
-    *strrchr(directory, '/') = '\0';
-    if (files != hf_files_folder() || geteuid() == 0)
-        return check_directory(files, directory, uri, borrower, err);
-    if (is_created && access(directory, F_OK) != 0)
-        return hf_error_set(err, HF_UNKNOWN,
-                            "the permission to write a note in %.300s, which does not exist yet",
-                            directory);
-    enum hf_status status =
-        hf_work_dir_may_create(directory)
-            ? check_directory(files, directory, uri, borrower, err)
-            : hf_error_set(err, HF_CONFLICT, "%.300s has no .holdfast that you may write to",
-                           directory);
-    for (char *end = strchr(directory, '\0'); status != HF_OK && end != NULL;
-         end = strrchr(directory, '/')) {
-        *end = '\0';
-        if (hf_gc_path(home, NULL, "%s/.holdfast", directory) == HF_OK && access(home, F_OK) == 0)
-            status = check_directory(files, directory, uri, borrower, err);
-    }
-    return status;
-}
-
 static int severity_of(enum hf_status status)
 {
     return status == HF_OK ? 0 : status == HF_UNKNOWN ? 1 : status == HF_UNAVAILABLE ? 2 : 3;
@@ -161,18 +78,17 @@ enum hf_status hf_pending_notes_check(struct hf_files_by_uri *storages, json_t *
 
     json_object_foreach(loans, lender, borrowers)
     {
-        struct hf_location location;
-        if (!hf_location_init(&location, lender))
-            return hf_error_set(err, HF_NO_MEMORY, "out of memory");
+        const bool is_created = json_object_get(created, lender) != NULL;
+        if (!is_created && is_deleted(lender))
+            continue;
         json_object_foreach(borrowers, borrower, unused)
         {
             struct hf_error why = {0};
-            const enum hf_status checked = check_note(
-                storages, &location, borrower, json_object_get(created, lender) != NULL, &why);
+            const enum hf_status checked =
+                hf_borrower_note_check(storages, lender, borrower, is_created, &why);
             if (severity_of(checked) > severity_of(status))
                 status = hf_error_set(err, checked, "%s", why.text);
         }
-        hf_location_release(&location);
     }
     return status;
 }

@@ -12,8 +12,7 @@ HF_MUST_USE enum hf_status hf_pending_notes_write(struct hf_files_by_uri *storag
                                                   struct hf_error *err);
 
 /* Predicts that write, and changes nothing. The keys of `created`, which may be NULL, are the lenders that the
- * caller creates first. HF_CONFLICT: a note cannot be written. HF_UNAVAILABLE: its storage cannot be read.
- * HF_UNKNOWN: only a write would show the permission. */
+ * caller creates first. Returns the most certain failure of hf_borrower_note_check. */
 HF_MUST_USE enum hf_status hf_pending_notes_check(struct hf_files_by_uri *storages, json_t *loans,
                                                   const json_t *created, struct hf_error *err);
 

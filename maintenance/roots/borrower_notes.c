@@ -107,44 +107,86 @@ static bool is_beside(const char *lender, const char *borrower)
     return result;
 }
 
-static enum hf_status write_in(struct hf_gc_files *files, const char *directory, const char *job,
-                               const char *borrower, struct hf_error *err)
+struct note {
+    struct hf_gc_files *files;
+    const char *lender_path;
+    const char *borrower;
+    bool may_create;
+    bool dry_run;
+};
+
+/* A remote storage shows its permissions only to a write. */
+static enum hf_status predict_write(const struct note *note, const char *path, enum hf_status found,
+                                    struct hf_error *err)
+{
+    if (note->files == hf_files_folder())
+        return hf_files_folder_check_create(path, err) == HF_OK ? HF_OK
+                                                                : (err->status = HF_FORBIDDEN);
+    return hf_error_set(err, found == HF_NOT_FOUND ? HF_UNKNOWN : HF_UNAVAILABLE,
+                        "%.300s was not written", path);
+}
+
+static enum hf_status write_in(const struct note *note, const char *directory, struct hf_error *err)
 {
     char path[HF_GC_FILES_PATH_MAX];
+    char job[HF_DIGEST_SIZE];
     char digest[HF_DIGEST_SIZE];
     struct hf_gc_entry entry;
     struct hf_error ignored;
 
-    hf_digest_of(HF_BYTES_OF_STRING(borrower), digest);
-    enum hf_status status =
-        hf_gc_path(path, err, "%s/" HF_BORROWER_NOTES "/%s.%.32s", directory, job, digest);
-    if (status == HF_OK && files->ops->stat(files, path, &entry, &ignored) != HF_OK)
-        status = files->ops->create(files, path, HF_BYTES_OF_STRING(borrower), err);
+    hf_digest_of(HF_BYTES_OF_STRING(note->borrower), digest);
+    enum hf_status status = hf_gc_path(path, err, "%s/" HF_BORROWER_NOTES "/%s.%.32s", directory,
+                                       hf_lender_id(note->lender_path, job), digest);
+    if (status != HF_OK)
+        return status;
+    status = note->files->ops->stat(note->files, path, &entry, &ignored);
+    if (status != HF_OK && note->dry_run)
+        return predict_write(note, path, status, err);
+    if (status != HF_OK)
+        status =
+            note->files->ops->create(note->files, path, HF_BYTES_OF_STRING(note->borrower), err);
     return status == HF_EXISTS ? HF_OK : status;
 }
 
-static enum hf_status write_note(struct hf_gc_files *files, const char *lender_path,
-                                 const char *borrower, bool may_create, struct hf_error *err)
+static enum hf_status write_note(const struct note *note, struct hf_error *err)
 {
-    char job[HF_DIGEST_SIZE];
     char directory[HF_GC_FILES_PATH_MAX];
     char home[HF_GC_FILES_PATH_MAX];
     enum hf_status status = HF_FORBIDDEN;
 
-    hf_lender_id(lender_path, job);
     snprintf(directory, sizeof directory, "%.*s",
-             (int)(hf_location_name(lender_path) - lender_path - 1), lender_path);
-    if (may_create || files != hf_files_folder() || geteuid() == 0)
-        return write_in(files, directory, job, borrower, err);
+             (int)(hf_location_name(note->lender_path) - note->lender_path - 1), note->lender_path);
+    if (note->may_create || note->files != hf_files_folder() || geteuid() == 0)
+        return write_in(note, directory, err);
+    if (note->dry_run && access(directory, F_OK) != 0)
+        return hf_error_set(err, HF_UNKNOWN, "%.300s does not exist yet", directory);
     hf_error_set(err, status, "%.300s has no .holdfast that you may write to", directory);
     if (hf_work_dir_may_create(directory))
-        status = write_in(files, directory, job, borrower, err);
+        status = write_in(note, directory, err);
     for (char *end = strchr(directory, '\0'); status != HF_OK && end != NULL;
          end = strrchr(directory, '/')) {
         *end = '\0';
         if (hf_gc_path(home, NULL, "%s/.holdfast", directory) == HF_OK && access(home, F_OK) == 0)
-            status = write_in(files, directory, job, borrower, err);
+            status = write_in(note, directory, err);
     }
+    return status;
+}
+
+/* Sets the note's storage, and `path` to the lender's path there. */
+static enum hf_status locate(struct hf_files_by_uri *storages, const char *lender,
+                             bool may_be_missing, struct note *note,
+                             char path[HF_GC_FILES_PATH_MAX], struct hf_error *err)
+{
+    struct hf_location location;
+    enum hf_status status;
+
+    if (!hf_location_init(&location, lender))
+        return hf_error_set(err, HF_NO_MEMORY, "out of memory");
+    if (location.is_visible || may_be_missing || hf_uri_is_remote(lender))
+        status = hf_files_by_uri_find(storages, location.resolved, &note->files, path, err);
+    else
+        status = hf_error_set(err, HF_UNAVAILABLE, "%.300s is not mounted here", lender);
+    hf_location_release(&location);
     return status;
 }
 
@@ -152,20 +194,30 @@ enum hf_status hf_borrower_note_add(struct hf_files_by_uri *storages, const char
                                     const char *borrower, bool may_create, struct hf_error *err)
 {
     char path[HF_GC_FILES_PATH_MAX];
-    struct hf_location location;
-    struct hf_gc_files *files;
-    enum hf_status status;
+    struct note note = {.lender_path = path, .borrower = borrower, .may_create = may_create};
 
     if (is_beside(lender, borrower))
         return HF_OK;
-    if (!hf_location_init(&location, lender))
-        return hf_error_set(err, HF_NO_MEMORY, "out of memory");
-    if (location.is_visible || hf_uri_is_remote(lender))
-        status = hf_files_by_uri_find(storages, location.resolved, &files, path, err);
-    else
-        status = hf_error_set(err, HF_UNAVAILABLE, "%.300s is not mounted here", lender);
-    hf_location_release(&location);
-    return status == HF_OK ? write_note(files, path, borrower, may_create, err) : status;
+    const enum hf_status status = locate(storages, lender, false, &note, path, err);
+    return status == HF_OK ? write_note(&note, err) : status;
+}
+
+enum hf_status hf_borrower_note_check(struct hf_files_by_uri *storages, const char *lender,
+                                      const char *borrower, bool is_created, struct hf_error *err)
+{
+    char path[HF_GC_FILES_PATH_MAX];
+    struct note note = {.lender_path = path, .borrower = borrower, .dry_run = true};
+
+    if (is_beside(lender, borrower))
+        return HF_OK;
+    if (locate(storages, lender, is_created, &note, path, err) != HF_OK)
+        return err->status = HF_CONFLICT;
+    const enum hf_status status = write_note(&note, err);
+    if (status == HF_UNKNOWN)
+        return hf_error_set(err, status, "the permission to write a note beside %.300s", lender);
+    if (status == HF_UNAVAILABLE)
+        return hf_error_set(err, status, "%.300s cannot be read from here", lender);
+    return status == HF_OK ? HF_OK : (err->status = HF_CONFLICT);
 }
 
 /* What follows `outer` in `inner`. NULL: it is elsewhere. One HDFS can have several names. */
@@ -213,9 +265,12 @@ static enum hf_status note_lender(struct hf_gc_files *files, const char *lender,
     json_object_foreach(borrowers, borrower, unused)
     {
         struct hf_error why = {0};
-        why.status = is_beside(lender, borrower) || HF_MUTANT(claims_leave_no_note)
-                         ? HF_OK
-                         : write_note(files, path, borrower, false, &why);
+        why.status =
+            is_beside(lender, borrower) || HF_MUTANT(claims_leave_no_note)
+                ? HF_OK
+                : write_note(
+                      &(struct note){.files = files, .lender_path = path, .borrower = borrower},
+                      &why);
         if (why.status != HF_OK)
             return hf_error_set(err, why.status,
                                 "cannot record the claim of %.150s, which protects its files from "

@@ -41,6 +41,12 @@ HF_MUST_USE enum hf_status hf_borrower_notes_write(json_t *loans, struct hf_gc_f
 HF_MUST_USE enum hf_status hf_borrower_note_add(struct hf_files_by_uri *storages,
                                                 const char *lender, const char *borrower,
                                                 bool may_create, struct hf_error *err);
+/* Predicts that call without `may_create`, and changes nothing. With `is_created`, the caller creates the lender
+ * first. HF_CONFLICT: the note cannot be written. HF_UNAVAILABLE: its storage cannot be read. HF_UNKNOWN: only
+ * a write would show the permission. */
+HF_MUST_USE enum hf_status hf_borrower_note_check(struct hf_files_by_uri *storages,
+                                                  const char *lender, const char *borrower,
+                                                  bool is_created, struct hf_error *err);
 
 struct hf_borrower_note {
     const char *name;
