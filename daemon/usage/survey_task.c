@@ -1,14 +1,15 @@
 #include "daemon/usage/survey_task.h"
 
+#include "base/hash.h"
 #include "base/log.h"
 #include "base/mutant.h"
 #include "base/text.h"
 #include "daemon/gc/collect_task.h"
 #include "daemon/gc/root_loader.h"
 #include "daemon/usage/known_jobs.h"
-#include "daemon/usage/run_marks.h"
 #include "daemon/usage/store_progress.h"
 #include "maintenance/executor/original_times.h"
+#include "maintenance/executor/run_marks.h"
 #include "maintenance/sweep/claims.h"
 #include "maintenance/executor/history.h"
 #include "maintenance/usage/report.h"
@@ -140,7 +141,12 @@ static struct hf_retention_age age_of(const struct survey_task *task, uint64_t m
 
 static struct hf_run_marks marks_of(struct survey_task *task)
 {
-    return (struct hf_run_marks){&task->storages, task->order.directory.uri, task->order.store_id};
+    const struct hf_id *id = &task->order.store_id;
+    struct hf_run_marks marks = {.storages = &task->storages, .uri = task->order.directory.uri};
+
+    _Static_assert(sizeof marks.store_id > 2 * sizeof id->bytes, "two digits for each byte");
+    hf_hex_encode(id->bytes, sizeof id->bytes, marks.store_id);
+    return marks;
 }
 
 static enum hf_status progress_check(struct survey_task *task, struct hf_error *err)

@@ -1,16 +1,15 @@
-/* daemon/usage/run_marks.h: each retention run of the daemon leaves its number (store_progress.h) in the
+/* maintenance/executor/run_marks.h: each retention run of the daemon leaves its number in the
  * directory, as the empty file `.holdfast/progress/<store ID>.<number>`. All calls block. */
-#ifndef HF_DAEMON_USAGE_RUN_MARKS_H
-#define HF_DAEMON_USAGE_RUN_MARKS_H
+#ifndef HF_MAINTENANCE_EXECUTOR_RUN_MARKS_H
+#define HF_MAINTENANCE_EXECUTOR_RUN_MARKS_H
 
 #include "maintenance/storage/files_by_uri.h"
-#include "store/record.h"
 
 /* The marks of one metadata store in one directory. */
 struct hf_run_marks {
     struct hf_files_by_uri *storages;
     const char *uri;
-    struct hf_id store_id;
+    char store_id[64]; /* in hexadecimal */
 };
 
 /* *out is the highest number, or 0 if there is no mark. */

@@ -1,8 +1,7 @@
-#include "daemon/usage/run_marks.h"
+#include "maintenance/executor/run_marks.h"
 
-#include "base/hash.h"
 #include "base/uri.h"
-#include "maintenance/executor/pins.h"
+#include "maintenance/storage/destructive.h"
 
 #include <inttypes.h>
 #include <stdlib.h>
@@ -16,7 +15,7 @@ enum { DIGITS_MAX = 18, REMOVALS_MAX = 16 };
 struct listing {
     struct hf_gc_files *files;
     char path[HF_GC_FILES_PATH_MAX];
-    char store_id[2 * HF_ID_SIZE + 1];
+    const char *store_id;
     bool has_file;
     uint64_t highest;
     uint64_t runs[REMOVALS_MAX];
@@ -49,8 +48,7 @@ static enum hf_status list(const struct hf_run_marks *marks, const char *name, s
     char uri[HF_GC_FILES_PATH_MAX];
     struct hf_error why = {0};
 
-    *out = (struct listing){.files = NULL};
-    hf_hex_encode(marks->store_id.bytes, sizeof marks->store_id.bytes, out->store_id);
+    *out = (struct listing){.store_id = marks->store_id};
     enum hf_status status = hf_gc_path(uri, err, "%.*s/.holdfast/%s",
                                        (int)hf_path_size(marks->uri, 0), marks->uri, name);
     if (status == HF_OK)
@@ -95,10 +93,10 @@ enum hf_status hf_run_marks_write(const struct hf_run_marks *marks, uint64_t run
         status = l.files->ops->create(l.files, path, (struct hf_bytes){0}, err);
     if (status != HF_OK && status != HF_EXISTS)
         return status;
-    /* Like the announcement of a run, a mark holds no data, and does no harm if it remains. */
+    /* A mark holds no data, and does no harm if it remains. */
     for (size_t i = 0; i < l.count; i++) {
         if (l.runs[i] < run && path_of(&l, l.runs[i], path, NULL) == HF_OK)
-            hf_pins_withdraw(&(struct hf_gc_store){.files = l.files}, path);
+            l.files->ops->destructive->remove(l.files, path, &(struct hf_error){0});
     }
     return HF_OK;
 }
