@@ -5,7 +5,7 @@
  *
  * On a mounted file system, each file is compared with the plan before it is deleted. On remote
  * storage only `_metadata` files are compared: Flink reuses no other name, and a request for each
- * object would cost more than its deletion. */
+ * object would cost more than its deletion. The CLI's permanent deletions only check that objects exist. */
 #include "maintenance/executor/apply.h"
 
 #include "backends/common/json_buf.h"
