@@ -1,7 +1,7 @@
 /* A file in high-availability.storageDir is explained if a source shows its cluster running with that
  * directory, lists its job in that cluster, or points to the file. Any other file may belong to an HA
  * service that was not named, so it keeps its job, the checkpoint that it points to, and the files
- * that this checkpoint borrows. */
+ * of this checkpoint. */
 #include "maintenance/roots/stored_parts.h"
 
 #include "base/memory.h"
@@ -12,6 +12,7 @@
 #include "gc/sweep/storage_dir.h"
 #include "maintenance/roots/root_reader.h"
 #include "maintenance/storage/concurrent.h"
+#include "maintenance/storage/confinement.h"
 #include "maintenance/storage/denial.h"
 #include "maintenance/storage/file_source.h"
 
@@ -306,41 +307,49 @@ static enum hf_status keep_snapshot(struct hf_stored_roots *stored, const char *
     return HF_OK;
 }
 
-struct borrowing {
+struct keeping {
     struct hf_stored_roots *stored;
     struct hf_root root;
+    /* The checkpoint's directory, and that of its job. Both are "" if it has none. */
+    const char *directory;
     char home[HF_GC_FILES_PATH_MAX];
 };
 
-static enum hf_status keep_if_borrowed(void *arg, const struct hf_state_file *file,
-                                       struct hf_error *err)
+/* The files in the checkpoint's directory are kept with that directory. */
+static enum hf_status keep_file(void *arg, const struct hf_state_file *file, struct hf_error *err)
 {
-    const struct borrowing *b = arg;
+    const struct keeping *k = arg;
     char uri[HF_GC_FILES_PATH_MAX];
 
     if (!hf_location_spell(HF_BYTES_OF_STRING(file->uri), uri))
         return hf_error_set(err, HF_TOO_LARGE, "a path in it is too long");
-    if (b->home[0] == '\0' || !hf_path_is_below(uri, b->home))
-        hf_reference_index_add_file(hf_stored_index(b->stored), &b->root, uri);
+    const bool is_own = k->home[0] != '\0' && hf_path_is_below(uri, k->home);
+    if (k->root.kind == HF_ROOT_HANDLE ? is_own && !hf_path_is_below(uri, k->directory) : !is_own)
+        hf_reference_index_add_file(hf_stored_index(k->stored), &k->root, uri);
     return HF_OK;
 }
 
-/* The checkpoint's directory may be outside the search, but the HA file lists the same state files. Few
- * jobs borrow files, so a second read costs less than holding the paths of the first. */
-static void keep_borrowed_files(struct hf_stored_roots *stored, const char *uri,
-                                const char *directory, const char *cluster)
+enum kept_files { BORROWED_FILES, OWN_FILES };
+
+/* The checkpoint's `_metadata` may be missing or outside the search, but the HA file lists the same state
+ * files. That is rarely needed, so a second read costs less than holding the paths of the first. */
+static void keep_files(struct hf_stored_roots *stored, const char *uri, const char *directory,
+                       enum kept_files which)
 {
-    struct borrowing b = {.stored = stored,
-                          .root = {.uri = hf_text_or(directory, uri),
-                                   .source = HF_SOURCE_STORAGE,
-                                   .cluster = cluster,
-                                   .job = ""}};
-    struct hf_completed_file completed = {.file = keep_if_borrowed, .arg = &b};
+    const struct ha_path ha = parse(uri);
+    struct keeping k = {.stored = stored,
+                        .root = {.kind = which == OWN_FILES ? HF_ROOT_HANDLE : HF_ROOT_CHECKPOINT,
+                                 .uri = which == OWN_FILES ? uri : hf_text_or(directory, uri),
+                                 .source = HF_SOURCE_STORAGE,
+                                 .cluster = ha.cluster,
+                                 .job = ""},
+                        .directory = directory};
+    struct hf_completed_file completed = {.file = keep_file, .arg = &k};
     struct hf_file_source file;
     struct hf_error why = {0};
 
     if (directory[0] != '\0')
-        hf_root_home(directory, b.home);
+        hf_root_home(directory, k.home);
     enum hf_status status = hf_file_source_open(&file, stored->options.storages, uri, 0, &why);
     if (status == HF_OK) {
         status = hf_completed_file_read(&file.source, &completed, &why);
@@ -349,6 +358,57 @@ static void keep_borrowed_files(struct hf_stored_roots *stored, const char *uri,
     why.status = status;
     if (status != HF_OK && status != HF_NOT_FOUND)
         hf_stored_note_failure(stored, uri, &why);
+}
+
+/* False: no memory. */
+static bool note_retainer(struct hf_stored_roots *stored, const char *uri, const char *directory,
+                          const char *owner)
+{
+    if (stored->options.scope_count > 0) {
+        if (hf_reference_index_covers(hf_stored_index(stored), directory))
+            keep_files(stored, uri, directory, OWN_FILES);
+        return true;
+    }
+    if (strlen(uri) >= HF_GC_FILES_PATH_MAX) /* no storage can open it */
+        return true;
+    if (json_object_get(stored->retainers, owner) == NULL)
+        json_object_set_new_nocheck(stored->retainers, owner, json_object());
+    return json_object_set_new_nocheck(json_object_get(stored->retainers, owner), uri,
+                                       json_string_nocheck(directory)) == 0;
+}
+
+/* The first file whose checkpoint is not among `kept`. NULL: none. */
+static void *next_retainer(json_t *files, const struct hf_gc_checkpoints *kept)
+{
+    void *at = json_object_iter(files);
+    uint64_t id;
+
+    for (; at != NULL; at = json_object_iter_next(files, at)) {
+        const char *name = hf_location_name(json_string_value(json_object_iter_value(at)));
+        if (!hf_gc_chk_parse(HF_BYTES_OF_STRING(name), &id) ||
+            hf_gc_checkpoints_find(kept, id) == NULL)
+            break;
+    }
+    return at;
+}
+
+/* The review of another directory with this job ID may run during a read, so a file stays listed until its
+ * references are in the index. */
+void hf_stored_roots_read_retainers(struct hf_stored_roots *stored, const char *job,
+                                    const struct hf_gc_checkpoints *kept)
+{
+    json_auto_t *files = json_incref(json_object_get(stored->retainers, job));
+    char uri[HF_GC_FILES_PATH_MAX];
+    void *at;
+
+    while ((at = next_retainer(files, kept)) != NULL) {
+        json_auto_t *directory = json_incref(json_object_iter_value(at));
+        snprintf(uri, sizeof uri, "%s", json_object_iter_key(at));
+        const struct hf_confinement *confinement = hf_confinement_set(NULL);
+        keep_files(stored, uri, json_string_value(directory), OWN_FILES);
+        hf_confinement_set(confinement);
+        json_object_del(files, uri);
+    }
 }
 
 static bool note_pointer(struct hf_stored_roots *stored, const struct ha_path *ha,
@@ -448,11 +508,12 @@ static enum hf_status read_file(struct hf_stored_roots *stored, const char *uri,
     if (!is_unexplained(stored, &ha))
         return HF_OK;
     if (ha.borrows)
-        keep_borrowed_files(stored, uri, directory, ha.cluster);
+        keep_files(stored, uri, directory, BORROWED_FILES);
     enum hf_status status = keep_job(stored, ha.job, &ha);
     if (status != HF_OK || directory[0] == '\0')
         return status;
-    if (!note_pointer(stored, &ha, directory, owner))
+    if (!note_pointer(stored, &ha, directory, owner) ||
+        (ha.kind != JOB_GRAPH && owner[0] != '\0' && !note_retainer(stored, uri, directory, owner)))
         return HF_NO_MEMORY;
     return owner[0] != '\0' && stored->options.scope_count == 0
                ? keep_job(stored, owner, &ha)

@@ -49,6 +49,9 @@ struct hf_stored_roots {
     json_t *restored;
     /* The same by path, and without the restore paths of job graphs. */
     json_t *retained;
+    /* The files whose state in their job's own directory is not in the index yet, as
+     * {job ID in the path: {URI of the HA file: URI of the checkpoint}}. */
+    json_t *retainers;
     /* The cause, by the URIs of the checkpoint directory and of the job's directory. */
     json_t *corrupt;
     struct hf_stored_extent extent;

@@ -41,12 +41,13 @@ struct hf_stored_roots *hf_stored_roots_new(const struct hf_stored_options *opti
     stored->borrowed = json_object();
     stored->restored = json_object();
     stored->retained = json_object();
+    stored->retainers = json_object();
     stored->corrupt = json_object();
     if (stored->unfollowed != NULL && stored->unreached != NULL && stored->loans != NULL &&
         stored->sums != NULL && stored->known != NULL && stored->unexplained != NULL &&
         stored->unexplained_by_flink != NULL && stored->pointed != NULL &&
         stored->borrowed != NULL && stored->restored != NULL && stored->retained != NULL &&
-        stored->corrupt != NULL)
+        stored->retainers != NULL && stored->corrupt != NULL)
         return stored;
     hf_stored_roots_free(stored);
     return NULL;
@@ -76,6 +77,7 @@ void hf_stored_roots_forget(struct hf_stored_roots *stored)
     json_object_clear(stored->borrowed);
     json_object_clear(stored->restored);
     json_object_clear(stored->retained);
+    json_object_clear(stored->retainers);
     json_object_clear(stored->corrupt);
     stored->extent = (struct hf_stored_extent){.further = 0};
     stored->unread = (struct hf_error){0};
@@ -98,6 +100,7 @@ void hf_stored_roots_free(struct hf_stored_roots *stored)
     json_decref(stored->borrowed);
     json_decref(stored->restored);
     json_decref(stored->retained);
+    json_decref(stored->retainers);
     json_decref(stored->corrupt);
     hf_free(stored);
 }

@@ -108,6 +108,12 @@ HF_MUST_USE enum hf_status hf_stored_roots_read_ha(struct hf_stored_roots *store
                                                    struct hf_bytes uris, bool are_required,
                                                    struct hf_error *err);
 
+/* Flink recovers a checkpoint from its HA file, even without `_metadata`. Reads the unexplained HA files that
+ * point into this job's directory, unless their checkpoint is among `kept`. Their roots are HF_ROOT_HANDLE.
+ * With a scope, a search does this itself. Earlier results of hf_stored_roots_find become invalid. */
+void hf_stored_roots_read_retainers(struct hf_stored_roots *stored, const char *job,
+                                    const struct hf_gc_checkpoints *kept);
+
 /* Identifies a set of checkpoints, as the sum of this function over them. */
 static inline uint64_t hf_stored_checkpoint_sum(uint64_t id)
 {

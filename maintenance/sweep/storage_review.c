@@ -42,7 +42,28 @@ static bool may_be_in_use(const struct hf_storage_review *review, const struct h
            hf_stored_roots_unexplained(review->stored, review->job, false) != NULL;
 }
 
+/* Flink recovers a checkpoint from its HA file, so one without `_metadata` may still be in use. */
+static bool is_pointed_to(const struct hf_storage_review *review, const struct hf_gc_entry *entry)
+{
+    char checkpoint[HF_GC_FILES_PATH_MAX];
+
+    return strncmp(entry->path, "chk-", 4) == 0 &&
+           hf_stored_roots_unexplained(review->stored, review->job, true) != NULL &&
+           hf_gc_path(checkpoint, NULL, "%s/%.*s", review->job_uri, (int)strcspn(entry->path, "/"),
+                      entry->path) == HF_OK &&
+           hf_stored_roots_pointer(review->stored, checkpoint) != NULL;
+}
+
 /* ---------------------------------------------------------------------------- claims */
+
+/* An HA file of the job itself is no claimant. */
+static bool has_claimant(const struct hf_storage_review *review, size_t root,
+                         const struct hf_gc_entry *entry)
+{
+    const struct hf_need need = need_of(review, root, entry);
+
+    return need.kind == HF_NEEDED && need.root->kind != HF_ROOT_HANDLE;
+}
 
 /* Whether a claim could concern the file. */
 static bool is_claimable(const struct hf_gc_entry *entry)
@@ -152,7 +173,7 @@ static enum hf_status take_evidence(void *arg, size_t root, const struct hf_gc_e
         root == 0 ? hf_removals_original_ms(review->removals, review->directories[0], entry)
                   : entry->modified_ms;
     const bool is_later = is_after_checkpoints(review, written_ms);
-    if ((reason == HF_GC_NAMED && is_later) || need_of(review, root, entry).kind == HF_NEEDED) {
+    if ((reason == HF_GC_NAMED && is_later) || has_claimant(review, root, entry)) {
         claims->has_changelog_claimant = true;
         if (!is_changelog || HF_MUTANT(gc_namesake_is_a_claimant))
             raise_to(&claims->claimed_ms, written_ms);
@@ -263,6 +284,7 @@ enum hf_gc_reason hf_storage_review_file(struct hf_storage_review *review, size_
     *out_need = (struct hf_need){HF_NOT_NEEDED, NULL, ""};
     if ((verdict == HF_GC_KEEP && reason != HF_GC_RELEASED_YOUNG) || HF_MUTANT(gc_ignores_storage))
         return reason;
+    hf_stored_roots_read_retainers(review->stored, review->job, &review->kept);
     const struct hf_need need = need_of(review, root, entry);
     if (need.kind == HF_NEEDED || (need.kind == HF_NEED_UNKNOWN && verdict != HF_GC_UNCERTAIN)) {
         *out_need = need;
@@ -270,7 +292,7 @@ enum hf_gc_reason hf_storage_review_file(struct hf_storage_review *review, size_
     }
     if (verdict != HF_GC_DELETE || entry->kind != HF_GC_FILE || reason == HF_GC_DISCARDED)
         return reason;
-    if (may_be_in_use(review, entry))
+    if (may_be_in_use(review, entry) || (root == 0 && is_pointed_to(review, entry)))
         return HF_GC_HA_UNEXPLAINED;
     return may_be_claimed(review, root, entry, reason) ? HF_GC_MAYBE_CLAIMED : reason;
 }

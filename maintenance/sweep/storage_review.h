@@ -2,9 +2,9 @@
  * and surveys alike. It applies the evidence on the storage to a file that neither the job's own
  * checkpoints nor the roots of the HA sources keep. The first of these rules keeps the file:
  *
- * 1. A checkpoint in another directory references it.
+ * 1. A checkpoint in another directory, or an HA file that no source explains, references it.
  * 2. A checkpoint that could not be read may reference it.
- * 3. HA files that no source explains show another job with this ID, which may still write it.
+ * 3. HA files that no source explains show another job with this ID, which may still write or need it.
  * 4. A checkpoint that the job may have retained is gone, so an unknown job may have claimed it (claims.h).
  *
  * The caller searches the storage first. A sweep does that at its first unreferenced file, and a survey

@@ -790,6 +790,50 @@ class UnexplainedHaFiles(Evidence):
                 self.check(result.code == (UNAVAILABLE if is_corrupt else CONFLICT) and "omit --delete" in result.output, "no remedy is shown")
             self.prepare(*delete[:-1])
 
+    def stop_on_zookeeper(self):
+        """Returns the only checkpoint of a stopped job, its state files, and a file that it does not reference."""
+        directory = f"{self.cp1}/{JOB_A}"
+        garbage, shared = (self.state_file(f"{directory}/shared", age) for age in (HOUR, 30))
+        checkpoint = self.checkpoint(directory, 1, [shared])
+        files = [shared, *set(glob.glob(f"{checkpoint}/*")) - {f"{checkpoint}/_metadata"}]
+        pointer = flink_format.completed_checkpoint(1, self.uri(checkpoint), self.clock.now_ms(), True, files=[self.uri(path) for path in files])
+        self.zookeeper.add("billing", JOB_A, 1, pointer, "0123456789ab")
+        self.clock.advance(wall=2 * DAY)
+        return checkpoint, files, garbage
+
+    def test_ha_files_keep_the_state_of_a_checkpoint_without_metadata(self):
+        for in_bucket, is_tree in itertools.product((False, True), repeat=2):
+            self.reset(in_bucket=in_bucket)
+            checkpoint, files, garbage = self.stop_on_zookeeper()
+            os.remove(f"{checkpoint}/_metadata")
+            scope = ("--folder", self.uri(self.cp1), "--holdfast") if is_tree else (self.uri(os.path.dirname(checkpoint)), "--ended")
+            self.prepare("gc", "run", *scope, "--unclaimed", "--delete")
+            self.assert_exist(*files)
+            if not is_tree:
+                self.assert_deleted(garbage)
+
+    def test_ha_files_keep_the_shared_files_of_a_checkpoint_in_the_trash(self):
+        for in_bucket, options in itertools.product((False, True), ((), ("--delete",))):
+            self.reset(in_bucket=in_bucket)
+            checkpoint, _, _ = self.stop_on_zookeeper()
+            run = self.undo_id(self.prepare("checkpoints", "delete", self.uri(checkpoint), "--ended"))
+            self.prepare("gc", "run", self.uri(os.path.dirname(checkpoint)), "--ended", *options)
+            self.assertEqual(self.attempt("gc", "purge", "--folder", self.uri(self.cp1), "--older-than", "0s").code, CONFLICT)
+            self.attempt("undo", run)
+            self.assert_intact(checkpoint)
+
+    def test_a_purge_keeps_the_shared_files_of_ha_files_that_the_sweep_did_not_see(self):
+        checkpoint, _, _ = self.stop_on_zookeeper()
+        ha_files = self.storage.snapshot(self.storage.ha_directory)
+        shutil.rmtree(self.storage.ha_directory)
+        runs = [self.undo_id(self.prepare(*command, "--ended")) for command in (("checkpoints", "delete", checkpoint), ("gc", "run", os.path.dirname(checkpoint)))]
+        for path, data in ha_files.items():
+            self.storage.write(path, data)
+        self.assertEqual(self.attempt("gc", "purge", "--folder", self.cp1, "--older-than", "0s").code, CONFLICT)
+        for run in reversed(runs):
+            self.attempt("undo", run)
+        self.assert_intact(checkpoint)
+
     def test_a_corrupt_leftover_of_a_listed_cluster_does_not_stop_a_retention(self):
         self.store_job(self.zookeeper, "billing", JOB_A, self.checkpoint(f"{self.cp1}/{JOB_A}", 1))
         self.storage.write(f"{self.storage.ha_directory}/billing/completedCheckpoint0123456789ab", b"")
