@@ -11,10 +11,15 @@ enum {
     CHANGELOG_TAIL_SIZE = 64,
 };
 
+static bool is_options(struct hf_bytes name)
+{
+    return hf_bytes_start_with(name, HF_BYTES_OF_STRING("OPTIONS-"));
+}
+
 bool hf_blank_is_fault(const struct hf_metadata_handle *handle)
 {
     return handle->part != HF_METADATA_OPERATOR_RAW && handle->part != HF_METADATA_KEYED_RAW &&
-           !hf_bytes_start_with(handle->local_name, HF_BYTES_OF_STRING("OPTIONS-"));
+           !is_options(handle->local_name);
 }
 
 bool hf_blank_is_head(struct hf_bytes head)
@@ -23,6 +28,26 @@ bool hf_blank_is_head(struct hf_bytes head)
 
     return head.size >= HEAD_SIZE_MIN &&
            memcmp(head.data, zeros, head.size < sizeof zeros ? head.size : sizeof zeros) == 0;
+}
+
+struct hf_blank_probe hf_blank_head_of(const struct hf_state_file *file)
+{
+    if (file->is_raw || is_options(file->local_name))
+        return (struct hf_blank_probe){0};
+    /* The recorded size of a changelog file is not that of its bytes. */
+    if (!file->is_segment)
+        return (struct hf_blank_probe){.size = HF_BLANK_HEAD_SIZE};
+    if (file->size < HEAD_SIZE_MIN)
+        return (struct hf_blank_probe){0};
+    return (struct hf_blank_probe){
+        .at = file->offset,
+        .size = file->size < HF_BLANK_HEAD_SIZE ? (uint32_t)file->size : HF_BLANK_HEAD_SIZE};
+}
+
+void hf_blank_head_merge(struct hf_blank_probe *head, const struct hf_blank_probe *other)
+{
+    if (other->size > 0 && (head->size == 0 || other->at < head->at))
+        *head = *other;
 }
 
 /* ------------------------------------------------------------------------ the end of a file */

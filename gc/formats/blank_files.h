@@ -5,7 +5,8 @@
 
 #include "gc/formats/ha_files.h"
 
-/* No file that Flink or RocksDB writes begins with this many zeros. */
+/* No stream that Flink or RocksDB writes begins with this many zeros. A merged file may, because its
+ * first segment can be raw state. */
 enum { HF_BLANK_HEAD_SIZE = 4096 };
 
 /* False: user code has written the state, or RocksDB does not read the file, so zeros are no fault. */
@@ -14,7 +15,7 @@ bool hf_blank_is_fault(const struct hf_metadata_handle *handle);
 /* `head` has at least HF_BLANK_HEAD_SIZE bytes, or is the whole file. */
 bool hf_blank_is_head(struct hf_bytes head);
 
-/* The last bytes of a file that must contain data according to its format. */
+/* Bytes of a file that must contain data according to its format. */
 struct hf_blank_probe {
     /* The bytes to read. size is at most HF_BLANK_HEAD_SIZE, and 0 if the format has no such bytes. */
     uint64_t at;
@@ -23,6 +24,14 @@ struct hf_blank_probe {
     bool is_changelog;
     uint64_t change_set;
 };
+
+/* The first bytes of a handle. Its size is 0 for raw state and for RocksDB's OPTIONS. */
+struct hf_blank_probe hf_blank_head_of(const struct hf_state_file *file);
+
+/* For several handles of one file: keeps the head that is nearer to its start. */
+void hf_blank_head_merge(struct hf_blank_probe *head, const struct hf_blank_probe *other);
+
+/* The last such bytes of a handle. */
 struct hf_blank_probe hf_blank_probe_of(const struct hf_state_file *file);
 
 /* For several handles of one file: keeps the probe that is nearer to its end. */

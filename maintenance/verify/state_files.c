@@ -32,7 +32,6 @@ enum {
 
 /* Beyond enum hf_state_flags. */
 enum {
-    RAW = 4, /* written by user code, so any content is valid */
     SEGMENT = 8,
     DATABASE_FILE = 16,
     FOUND = 32,
@@ -49,7 +48,7 @@ struct hf_needed_file {
     uint64_t size;         /* at least */
     uint64_t found_size;
     uint64_t modified_ms, md5; /* with IN_BUCKET */
-    struct hf_blank_probe probe;
+    struct hf_blank_probe head, probe;
     unsigned flags;
 };
 
@@ -86,6 +85,7 @@ static void sort_and_merge(struct hf_state_files *s)
             s->at[++kept] = s->at[i];
             continue;
         }
+        hf_blank_head_merge(&file->head, &s->at[i].head);
         hf_blank_probe_merge(&file->probe, &s->at[i].probe);
         /* In a merged file, only the segments that RocksDB reads count. */
         if ((file->flags & UNREAD) == (s->at[i].flags & UNREAD)) {
@@ -187,20 +187,42 @@ static void look_up_storages(struct hf_state_files *s)
 
 /* ------------------------------------------------------------------------ single files */
 
-static enum hf_status read_head(const struct hf_located *at, bool *out_is_zero,
-                                struct hf_error *why)
+/* `out` has room for the probe. */
+static enum hf_status read_probe(const struct hf_located *at, const struct hf_blank_probe *probe,
+                                 uint8_t *out, size_t *out_size, struct hf_error *why)
+{
+    const struct hf_gc_files_ops *ops = at->files->ops;
+    struct hf_gc_stream *stream;
+
+    enum hf_status status =
+        ops->open_range(at->files, at->path, probe->at, probe->size, &stream, why);
+    if (status != HF_OK)
+        return status;
+    status = ops->read(stream, out, probe->size, out_size, why);
+    ops->close(stream);
+    return status;
+}
+
+/* The rest of a merged file may belong to other checkpoints, so only a referenced segment is read. */
+static enum hf_status read_head(const struct hf_located *at, const struct hf_needed_file *needed,
+                                bool *out_is_zero, struct hf_error *why)
 {
     uint8_t head[HF_BLANK_HEAD_SIZE];
     struct hf_file_source file;
+    enum hf_status status = HF_OK;
     size_t size = 0;
 
-    enum hf_status status = hf_check_open(at, &file, why);
-    if (status != HF_OK)
-        return status;
-    status = file.source.read(file.source.arg, head, sizeof head, &size, why);
-    hf_file_source_close(&file);
+    if ((needed->flags & SEGMENT) == 0) {
+        status = hf_check_open(at, &file, why);
+        if (status != HF_OK)
+            return status;
+        status = file.source.read(file.source.arg, head, sizeof head, &size, why);
+        hf_file_source_close(&file);
+    } else if (at->entry.size >= needed->size) { /* a shorter file is left to compare_size */
+        status = read_probe(at, &needed->head, head, &size, why);
+    }
     *out_is_zero = status == HF_OK && hf_blank_is_head((struct hf_bytes){head, size});
-    return status == HF_OK ? HF_OK : HF_UNAVAILABLE;
+    return status == HF_OK || status == HF_NOT_FOUND ? status : HF_UNAVAILABLE;
 }
 
 /* A file of the wrong size is left to compare_size. */
@@ -214,18 +236,11 @@ static bool can_probe(const struct hf_needed_file *file, uint64_t found_size)
 static enum hf_status read_end(const struct hf_located *at, const struct hf_blank_probe *probe,
                                bool *out_is_zero, struct hf_error *why)
 {
-    const struct hf_gc_files_ops *ops = at->files->ops;
     uint8_t bytes[HF_BLANK_HEAD_SIZE];
-    struct hf_gc_stream *stream;
     struct hf_file_source file;
     size_t size = 0;
 
-    enum hf_status status =
-        ops->open_range(at->files, at->path, probe->at, probe->size, &stream, why);
-    if (status == HF_OK) {
-        status = ops->read(stream, bytes, probe->size, &size, why);
-        ops->close(stream);
-    }
+    enum hf_status status = read_probe(at, probe, bytes, &size, why);
     bool is_zero =
         status == HF_OK && size == probe->size && hf_blank_is_head((struct hf_bytes){bytes, size});
     if (is_zero && probe->is_changelog) {
@@ -328,10 +343,15 @@ static bool request_file(struct hf_state_files *s, struct hf_needed_file *file)
         status = HF_NOT_FOUND;
     else if (!is_remote || s->failures < FAILURES_MAX)
         status = hf_check_stat(s->check->verifier, file->uri, &at, &why);
-    if (status == HF_OK && !is_remote && (file->flags & (RAW | UNREAD)) == 0)
-        status = read_head(&at, &is_zero, &why);
+    if (status == HF_OK && !is_remote && file->head.size > 0)
+        status = read_head(&at, file, &is_zero, &why);
     if (status == HF_OK && !is_remote && !is_zero && can_probe(file, at.entry.size))
         status = read_end(&at, &file->probe, &has_zero_end, &why);
+    if (is_zero && file->head.at > 0) {
+        hf_check_problem(s->check, HF_NOT_RESTORABLE, file->uri,
+                         "is filled with zeros in the segment at offset %" PRIu64, file->head.at);
+        return false;
+    }
     if (is_zero || has_zero_end) {
         hf_check_problem(s->check, HF_NOT_RESTORABLE, file->uri, "is filled with zeros%s",
                          has_zero_end ? " at its end, where its format requires data" : "");
@@ -560,7 +580,7 @@ static void check_batch(struct hf_state_files *s)
         const uint64_t problems = s->check->out->problem_count;
         compare_size(s->check, file);
         /* Flink closes a merged file after it has written `_metadata`, so its time shows nothing. */
-        if ((file->flags & (IN_BUCKET | RAW | UNREAD)) == IN_BUCKET && file->found_size > 0 &&
+        if ((file->flags & IN_BUCKET) != 0 && file->head.size > 0 && file->found_size > 0 &&
             s->check->out->problem_count == problems)
             objects[object_count++] = (struct hf_listed_object){
                 .uri = file->uri,
@@ -583,13 +603,13 @@ enum hf_status hf_state_files_add(struct hf_state_files *s, const struct hf_stat
                                   unsigned flags, struct hf_error *err)
 {
     char translated[HF_GC_FILES_PATH_MAX];
+    const struct hf_blank_probe head = hf_blank_head_of(file);
     const struct hf_blank_probe probe = hf_blank_probe_of(file);
     uint64_t size;
 
     if (__builtin_add_overflow(file->offset, file->size, &size))
         size = UINT64_MAX;
-    flags |= (file->is_segment ? SEGMENT : 0u) | (file->local_name.size > 0 ? DATABASE_FILE : 0u) |
-             (file->is_raw ? RAW : 0u);
+    flags |= (file->is_segment ? SEGMENT : 0u) | (file->local_name.size > 0 ? DATABASE_FILE : 0u);
     if (hf_bytes_start_with(file->local_name, HF_BYTES_OF_STRING("OPTIONS-")))
         flags |= UNREAD;
     const char *location = hf_check_translate(s->check->verifier, file->uri, translated);
@@ -598,6 +618,8 @@ enum hf_status hf_state_files_add(struct hf_state_files *s, const struct hf_stat
     if (last != NULL && (last->flags & DATABASE_FILE) == 0 && last->size == size &&
         strcmp(last->uri, location) == 0) {
         last->flags |= flags;
+        if ((flags & UNREAD) != 0)
+            last->head = head;
         hf_blank_probe_merge(&last->probe, &probe);
         return HF_OK;
     }
@@ -613,6 +635,7 @@ enum hf_status hf_state_files_add(struct hf_state_files *s, const struct hf_stat
     s->at[s->count++] = (struct hf_needed_file){.uri = uri,
                                                 .directory_size = directory_size_of(uri),
                                                 .size = size,
+                                                .head = head,
                                                 .probe = probe,
                                                 .flags = flags};
     s->text_bytes += strlen(uri);

@@ -1,5 +1,6 @@
 """The verifier, through the commands that use it. The comparison with real Flink is in tests/e2e."""
 import argparse
+import hashlib
 import json
 import os
 import shutil
@@ -312,6 +313,27 @@ class ZeroFilledEnds(PluginJob):
         self.judge(RESTORABLE, b"x" * 400, 164)
         self.judge(NOT_RESTORABLE, b"x" * 400, 160)
 
+    def test_a_merged_file_may_begin_with_zeros_of_another_checkpoint(self):
+        content = bytes(5000) + b"x" * 100 + b"y" * 100
+        self.key_groups(0, [6], 100, 5000)
+        self.judge(RESTORABLE, content)
+        self.judge(NOT_RESTORABLE, bytes(5100) + b"y" * 100)
+        self.key_groups(0, [], 0, 5000)
+        self.judge(RESTORABLE, bytes(5000))
+
+    def test_a_merged_file_may_begin_with_zeros_in_the_options_segment(self):
+        self.database(("OPTIONS-7", 5000, 0), ("MANIFEST-5", 100, 5000))
+        self.judge(RESTORABLE, bytes(5000) + b"x" * 100)
+        self.judge(NOT_RESTORABLE, bytes(5100))
+
+    def test_raw_state_does_not_excuse_zeros_in_another_segment(self):
+        (managed, managed_object), (raw, raw_object) = self.handles(100, 5000), self.handles(5000, 0)
+        group_0 = b"\3" + struct.pack(">iiq", 0, 1, 6)
+        (self.folder / "_metadata").write_bytes(keyed_metadata(7, group_0 + managed, group_0 + raw))
+        self.object.write_bytes(recovery_files.completed(JOB, 7, f"file:{self.folder}", subtask=recovery_files.subtask([managed_object], [raw_object])))
+        self.judge(RESTORABLE, bytes(5000) + b"x" * 100)
+        self.judge(NOT_RESTORABLE, bytes(5100))
+
     def test_the_last_key_group_of_heap_state_begins_with_its_number(self):
         for first, size in ((0, 6), (64, 9000)):
             content = b"header" + struct.pack(">i", first) + b"x" * 90 + struct.pack(">i", first + 1) + bytes(size)
@@ -497,6 +519,20 @@ class InBucket(PluginJob):
         self.remove(files[3])
         self.plan.hook = lambda target: "late" in target and self.put(f"{JOB}/shared/late")
         self.requests(RESTORABLE, self.write_checkpoint(7, files))
+
+    def test_the_md5_of_a_merged_file_counts_only_if_a_referenced_segment_needs_data(self):
+        def judge(verdict, content, managed_size, raw_size):
+            uri = self.put(f"{JOB}/taskowned/merged", content)
+            os.setxattr(self.store / uri.split("/", 3)[3], "user.etag", f'"{hashlib.md5(content, usedforsecurity=False).hexdigest()}"'.encode())
+            managed, raw = (b"\3" + bytes(8) + b"\x0f" + struct.pack(">qqi", offset, size, 1) + utf(uri) + utf("logical") if size is not None else b"\0"
+                            for offset, size in ((5000, managed_size), (0, raw_size)))
+            answer, _ = self.requests(verdict, self.put(f"{JOB}/chk-7/_metadata", keyed_metadata(7, managed, raw)))
+            self.assertEqual(f"{uri} {messages.ZEROS}" in answer["reason"], verdict != RESTORABLE)
+        for raw_size in (None, 5000):
+            judge(RESTORABLE, bytes(5000) + b"x" * 100, 100, raw_size)
+            judge(NOT_RESTORABLE, bytes(5100), 100, raw_size)
+            judge(RESTORABLE, bytes(5000), 0, raw_size)
+        judge(RESTORABLE, bytes(5100), None, 5000)
 
     def test_a_storage_that_refuses_is_not_checked(self):
         (self.checkpoint(7) / "_metadata").write_bytes(metadata(7, shared=[(f"s3://{self.server.bucket}/{number % 50}/{number}", 1) for number in range(500)]))
