@@ -468,15 +468,17 @@ static void read_key_groups(struct reader *r, uint8_t tag, enum hf_metadata_role
 {
     const uint64_t first = (uint32_t)read_i32(r);
     const uint32_t count = read_count(r);
+    const bool is_canonical = tag == KEYED_SAVEPOINT && role == HF_METADATA_EXCLUSIVE;
 
     for (uint32_t i = 0; i < count && reader_is_good(r); i++) {
         const uint64_t offset = read_number(r, 8);
-        if (r->part == HF_METADATA_KEYED_MANAGED)
+        if (r->part != HF_METADATA_KEYED_MANAGED)
+            continue;
+        if (!is_canonical)
             hf_stream_layout_add_group(&r->layout, first + i, offset);
+        else if (offset > r->layout.last_offset) /* group 0 has an end mark too */
+            r->layout = (struct hf_stream_layout){HF_STREAM_CANONICAL, offset};
     }
-    if (r->layout.format == HF_STREAM_KEY_GROUPS && tag == KEYED_SAVEPOINT &&
-        role == HF_METADATA_EXCLUSIVE)
-        r->layout.format = HF_STREAM_CANONICAL;
     read_backend_stream(r, role);
     r->layout = (struct hf_stream_layout){0};
 }

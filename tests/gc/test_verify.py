@@ -360,6 +360,15 @@ class ZeroFilledEnds(PluginJob):
         self.key_groups(0, [0, 0, 0], 26, tag=b"\7")
         self.judge(RESTORABLE, b"header" + bytes(20))
 
+    def test_a_canonical_savepoint_of_key_group_0_ends_with_the_mark(self):
+        content = b"header" + b"\0\0\0\0\0\1\x80" + struct.pack(">i", 100) + bytes(100) + b"\xff\xff"
+        for offsets in ([6], [6, 0, 0]):
+            self.key_groups(0, offsets, len(content), tag=b"\7")
+            self.judge(RESTORABLE, content)
+            self.judge(NOT_RESTORABLE, content, -100, has_object=False)
+        self.key_groups(0, [0], 26, tag=b"\7")
+        self.judge(RESTORABLE, b"header" + bytes(20))
+
     def test_a_change_set_has_no_empty_parts(self):
         first, second = change_set(b"x" * 100), change_set(b"y" * 40000, b"\1" + bytes(40000))
         content = b"\0" + first + second
