@@ -4,9 +4,12 @@
 
 enum {
     HEAD_SIZE_MIN = 8,
-    /* The magic number of an SST file. In a canonical savepoint, these bytes include the end mark of
-     * the last key group, 0xffff, or the Snappy element that produces it. */
+    /* The magic number of an SST file. */
     TRAILER_SIZE = 8,
+    /* A canonical savepoint ends with the mark 0xffff, or with the Snappy element that produces it. A
+     * literal ends with 0xff, and a copy with a tag and an offset byte or with two offset bytes, which
+     * are never both 0. Snappy's blocks of 64 KiB need no copy with four offset bytes. */
+    END_MARK_SIZE = 2,
     /* State often ends with a few zeros. Only this many justify reading a changelog file. */
     CHANGELOG_TAIL_SIZE = 64,
 };
@@ -22,12 +25,21 @@ bool hf_blank_is_fault(const struct hf_metadata_handle *handle)
            !is_options(handle->local_name);
 }
 
-bool hf_blank_is_head(struct hf_bytes head)
+static bool begins_with_zeros(struct hf_bytes bytes)
 {
     static const uint8_t zeros[HF_BLANK_HEAD_SIZE];
 
-    return head.size >= HEAD_SIZE_MIN &&
-           memcmp(head.data, zeros, head.size < sizeof zeros ? head.size : sizeof zeros) == 0;
+    return memcmp(bytes.data, zeros, bytes.size < sizeof zeros ? bytes.size : sizeof zeros) == 0;
+}
+
+bool hf_blank_is_head(struct hf_bytes head)
+{
+    return head.size >= HEAD_SIZE_MIN && begins_with_zeros(head);
+}
+
+bool hf_blank_probe_is_zero(const struct hf_blank_probe *probe, struct hf_bytes bytes)
+{
+    return probe->size > 0 && bytes.size == probe->size && begins_with_zeros(bytes);
 }
 
 struct hf_blank_probe hf_blank_head_of(const struct hf_state_file *file)
@@ -69,8 +81,10 @@ struct hf_blank_probe hf_blank_probe_of(const struct hf_state_file *file)
         return (struct hf_blank_probe){0};
     const uint64_t rest = file->size - layout->last_offset;
 
-    if (is_table(file->local_name) || layout->format == HF_STREAM_CANONICAL)
+    if (is_table(file->local_name))
         return (struct hf_blank_probe){.at = end - TRAILER_SIZE, .size = TRAILER_SIZE};
+    if (layout->format == HF_STREAM_CANONICAL)
+        return (struct hf_blank_probe){.at = end - END_MARK_SIZE, .size = END_MARK_SIZE};
     if (layout->format == HF_STREAM_KEY_GROUPS)
         return (struct hf_blank_probe){
             .at = end - rest,

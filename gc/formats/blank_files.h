@@ -25,6 +25,9 @@ struct hf_blank_probe {
     uint64_t change_set;
 };
 
+/* `bytes` were read for the probe. False if they are incomplete. */
+bool hf_blank_probe_is_zero(const struct hf_blank_probe *probe, struct hf_bytes bytes);
+
 /* The first bytes of a handle. Its size is 0 for raw state and for RocksDB's OPTIONS. */
 struct hf_blank_probe hf_blank_head_of(const struct hf_state_file *file);
 

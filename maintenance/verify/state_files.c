@@ -241,8 +241,7 @@ static enum hf_status read_end(const struct hf_located *at, const struct hf_blan
     size_t size = 0;
 
     enum hf_status status = read_probe(at, probe, bytes, &size, why);
-    bool is_zero =
-        status == HF_OK && size == probe->size && hf_blank_is_head((struct hf_bytes){bytes, size});
+    bool is_zero = status == HF_OK && hf_blank_probe_is_zero(probe, (struct hf_bytes){bytes, size});
     if (is_zero && probe->is_changelog) {
         status = hf_check_open(at, &file, why);
         if (status != HF_OK)

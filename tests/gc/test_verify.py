@@ -369,6 +369,15 @@ class ZeroFilledEnds(PluginJob):
         self.key_groups(0, [0], 26, tag=b"\7")
         self.judge(RESTORABLE, b"header" + bytes(20))
 
+    def test_the_end_mark_is_required_whatever_precedes_it(self):
+        start = b"header" + b"x" * 100
+        timer, snappy_literal = b"\x63\0\0\0\0\0\xff\xff", b"\xd2\x42\x01\x04\xff\xff"
+        snappy_copies = b"\xff\x06\x10\0", b"\xff\x06\0\x01", b"\xff\x21\0"  # offsets 16, 256 and 256
+        for end in (timer, snappy_literal, *snappy_copies):
+            self.key_groups(1, [6], len(start + end), tag=b"\7")
+            self.judge(RESTORABLE, start + end)
+            self.judge(NOT_RESTORABLE, start + end, -2, has_object=False)
+
     def test_a_change_set_has_no_empty_parts(self):
         first, second = change_set(b"x" * 100), change_set(b"y" * 40000, b"\1" + bytes(40000))
         content = b"\0" + first + second
