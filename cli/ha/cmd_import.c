@@ -92,7 +92,8 @@ static void plan_show(const struct hf_import_target *t)
     {
         show_job(out, item);
     }
-    hf_cli_print_verdicts(out, t->import.verdicts);
+    if (!t->cli->opt.dry_run) /* which shows those of the target later */
+        hf_cli_print_verdicts(out, t->import.verdicts);
     json_array_foreach(json_object_get(plan, "files"), i, item)
     {
         if (hf_cli_text(item, "uri", "")[0] != '\0')
@@ -306,22 +307,20 @@ static enum hf_status write_metadata(struct command *c, struct hf_error *err)
     return status == HF_OK ? read_back(c, err) : status;
 }
 
-/* With --from, the plan has shown the verdicts of the source, and the result has them too. */
-static void verify_dry_run(struct command *c)
+/* With --from, the verdicts of the source stand in for the files that the import has yet to write.
+ * HF_CONFLICT: a checkpoint would stop the import. */
+static enum hf_status verify_dry_run(struct command *c, struct hf_error *err)
 {
-    struct hf_import_target *t = &c->target;
+    struct hf_import *m = &c->target.import;
 
-    hf_import_verify_plan(&t->import);
+    hf_import_verify_plan(m);
     if (c->source.cli != NULL) {
-        if (t->import.moves.count > 0 && t->import.unwritten > 0 && !t->cli->opt.with_files)
-            hf_cli_warn(
-                "not checked: the files at the rewritten paths; the verdicts are those of the "
-                "source. Copy the files before the import, or use --with-files");
-        json_decref(t->import.verdicts);
-        t->import.verdicts = json_incref(c->source_verdicts);
-    } else if (t->cli->output != HF_CLI_JSON) {
-        hf_cli_print_verdicts(t->cli->out, t->import.verdicts);
+        json_decref(m->verdicts);
+        m->verdicts = json_deep_copy(c->source_verdicts);
     }
+    const enum hf_status status = hf_import_predict_target(m, err);
+    /* Without a rule, the fault is the source's, and has the exit code that an export gives it. */
+    return m->moves.count == 0 && m->fault.status == HF_CORRUPT ? HF_OK : status;
 }
 
 /* The target shows no fault of a job whose quarantined job graph the export has left out. A dry run
@@ -459,6 +458,7 @@ static int import_write(struct command *c, const char *warning)
 {
     struct hf_import_target *t = &c->target;
     struct hf_error err = {0};
+    struct hf_error faulty = {0};
     int code;
 
     if (hf_import_check_moves(&t->import, &err) != HF_OK)
@@ -466,12 +466,15 @@ static int import_write(struct command *c, const char *warning)
     plan_show(t);
     if (import_check(t, &err) != HF_OK)
         return hf_cli_fail(&err);
-    if (t->cli->opt.dry_run)
-        verify_dry_run(c);
+    const bool would_stop = t->cli->opt.dry_run && verify_dry_run(c, &faulty) != HF_OK;
     if (!check_notes(c, &err))
         return refuse_without_notes(c, &err);
     if (t->cli->opt.dry_run && check_records(c, &err) != HF_OK)
         return hf_cli_fail(&err);
+    if (would_stop)
+        return hf_cli_fail_with_verdicts(t->cli, t->import.verdicts, &faulty);
+    if (t->cli->opt.dry_run && t->cli->output != HF_CLI_JSON)
+        hf_cli_print_verdicts(t->cli->out, t->import.verdicts);
     if (!hf_import_target_confirm(t, "Import", warning, &code))
         return code != 0 ? code : report_copy(c, "planned");
     if (note_plan(c, &err) != HF_OK)

@@ -46,6 +46,22 @@ json_t *hf_import_planned(const struct hf_import *m, const json_t *item, const c
                                   : NULL;
 }
 
+const json_t *hf_import_planned_metadata(const struct hf_import *m, const char *directory)
+{
+    char uri[HF_GC_FILES_PATH_MAX];
+    const json_t *file;
+    size_t i;
+
+    if (hf_gc_path(uri, NULL, "%s/_metadata", directory) != HF_OK)
+        return NULL;
+    json_array_foreach(json_object_get(m->plan, "files"), i, file)
+    {
+        if (strcmp(hf_json_text(file, "uri"), uri) == 0)
+            return file;
+    }
+    return NULL;
+}
+
 void hf_import_warn(struct hf_import *m, const char *format, ...)
 {
     va_list arguments;

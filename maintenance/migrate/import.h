@@ -161,6 +161,8 @@ HF_MUST_USE enum hf_status hf_import_bytes(const struct hf_import *m, const json
 const json_t *hf_import_archived(const struct hf_import *m, json_int_t file);
 /* The file of the plan whose index is the member `key` of `item`, or NULL. */
 json_t *hf_import_planned(const struct hf_import *m, const json_t *item, const char *key);
+/* The _metadata that the plan has for a directory at the target, or NULL. */
+const json_t *hf_import_planned_metadata(const struct hf_import *m, const char *directory);
 /* Applies --rewrite to a URI. False: the result is too long. */
 bool hf_import_moved(const struct hf_import *m, const char *uri, char out[HF_GC_FILES_PATH_MAX]);
 /* Writes where a blob of the archive belongs if the target's storageDir is `storage`. False: the URI is
@@ -188,6 +190,9 @@ HF_MUST_USE enum hf_status hf_import_verify_target(struct hf_import *m, struct h
 /* Sets `verdicts` for a dry run, after hf_import_check_files. Jobs are "not checked" if the import
  * has yet to write state files. */
 void hf_import_verify_plan(struct hf_import *m);
+/* Predicts hf_import_verify_target for the checkpoints and restore paths, with the paths that they will
+ * have, and corrects `verdicts` and `fault`. Does nothing if the import has yet to write state files. */
+HF_MUST_USE enum hf_status hf_import_predict_target(struct hf_import *m, struct hf_error *err);
 /* Writes the files that are missing and the listing (import_listing.h), and calls hf_import_verify_target. */
 HF_MUST_USE enum hf_status hf_import_write_files(struct hf_import *m, struct hf_error *err);
 /* Call afterwards. Leaves a note in each directory that a job references from elsewhere. Returns the

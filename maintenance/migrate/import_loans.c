@@ -119,22 +119,6 @@ static enum hf_status on_state_file(void *arg, const struct hf_state_file *file,
     return HF_OK;
 }
 
-static const json_t *planned_metadata(const struct hf_import *m, const char *directory)
-{
-    char uri[HF_GC_FILES_PATH_MAX];
-    const json_t *file;
-    size_t i;
-
-    if (hf_gc_path(uri, NULL, "%s/_metadata", directory) != HF_OK)
-        return NULL;
-    json_array_foreach(json_object_get(m->plan, "files"), i, file)
-    {
-        if (strcmp(hf_json_text(file, "uri"), uri) == 0)
-            return file;
-    }
-    return NULL;
-}
-
 /* The same before the import has written its files. The serialized checkpoint and a rewritten _metadata
  * are then only in the archive. */
 static enum hf_status add_planned_snapshot(const struct hf_import *m, const json_t *checkpoint,
@@ -144,7 +128,7 @@ static enum hf_status add_planned_snapshot(const struct hf_import *m, const json
 {
     struct planned_files p = {m, {.loans = loans}};
     struct hf_completed_file completed = {.file = on_state_file, .arg = &p};
-    const json_t *metadata = planned_metadata(m, directory);
+    const json_t *metadata = hf_import_planned_metadata(m, directory);
     hf_auto_buf struct hf_buf bytes = HF_BUF(HF_ARCHIVE_FILE_BYTES_MAX);
     enum hf_status status = HF_OK;
 

@@ -5,6 +5,7 @@
 #include "backends/common/json_buf.h"
 #include "maintenance/migrate/archived_checkpoint.h"
 #include "maintenance/migrate/job_fault.h"
+#include "maintenance/roots/root_reader.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -213,4 +214,196 @@ enum hf_status hf_import_verify_target(struct hf_import *m, struct hf_error *err
         verify_jobs(m, verifier, true);
     hf_verifier_free(verifier);
     return status;
+}
+
+/* --------------------------------------------------------------------------- a dry run */
+
+/* The verifier takes an absent directory for a missing mount, but the import creates the one of a
+ * _metadata that it writes. */
+static void find_missing_file(const struct hf_import *m, const char *directory,
+                              struct hf_verification *v)
+{
+    char home[HF_GC_FILES_PATH_MAX];
+    char path[HF_GC_FILES_PATH_MAX];
+    struct hf_gc_files *files;
+    struct hf_gc_entry entry;
+    const json_t *problem;
+    size_t i;
+
+    hf_root_home(directory, home);
+    json_array_foreach(v->problems, i, problem)
+    {
+        const char *uri = hf_json_text(problem, "path");
+        if (v->verdict == HF_NOT_CHECKED && hf_files_by_uri_is_below(m->places, home, uri) &&
+            hf_files_by_uri_find(m->places, uri, &files, path, NULL) == HF_OK &&
+            files->ops->stat(files, path, &entry, &(struct hf_error){0}) == HF_NOT_FOUND) {
+            v->verdict = HF_NOT_RESTORABLE;
+            hf_error_set(&v->reason, HF_CORRUPT, "%.400s " HF_VERIFY_MISSING, uri);
+        }
+    }
+}
+
+/* Verifies `directory` as if it had the _metadata `file`. False: that cannot be made, and `out` is
+ * not initialized. */
+static bool predict_metadata(const struct hf_import *m, struct hf_verifier *verifier,
+                             const char *directory, const json_t *file, struct hf_verification *out)
+{
+    hf_auto_buf struct hf_buf bytes = HF_BUF(HF_ARCHIVE_FILE_BYTES_MAX);
+
+    if (file == NULL || hf_import_bytes(m, file, &bytes, &(struct hf_error){0}) != HF_OK)
+        return false;
+    hf_verify_metadata_bytes(verifier, directory, hf_buf_bytes(&bytes), out);
+    return true;
+}
+
+static void predict_directory(const struct hf_import *m, struct hf_verifier *verifier,
+                              const char *directory, struct hf_verification *out)
+{
+    if (predict_metadata(m, verifier, directory, hf_import_planned_metadata(m, directory), out))
+        find_missing_file(m, directory, out);
+    else
+        hf_verify_checkpoint(verifier, directory, out);
+}
+
+struct entry_files {
+    const struct hf_import *import;
+    struct hf_verifier *verifier;
+    struct hf_verification *worst;
+};
+
+static enum hf_status predict_file(void *arg, const struct hf_state_file *file,
+                                   struct hf_error *err)
+{
+    const struct entry_files *e = arg;
+    char uri[HF_GC_FILES_PATH_MAX];
+    struct hf_verification v;
+
+    /* A storage that does not respond would delay each further file. */
+    if (e->worst->verdict != HF_RESTORABLE)
+        return HF_OK;
+    if (!hf_import_moved(e->import, file->uri, uri))
+        return hf_error_set(err, HF_TOO_LARGE, "a path is too long");
+    hf_verify_file(e->verifier, uri, file->offset + file->size, &v);
+    hf_verification_release(e->worst);
+    *e->worst = v;
+    return HF_OK;
+}
+
+/* The verifier reads a serialized checkpoint only from a storage. The archive's _metadata has the same
+ * files, and the rules apply to them even if the import leaves that _metadata as it is. */
+static void predict_entry(struct hf_import *m, struct hf_verifier *verifier,
+                          const json_t *checkpoint, struct hf_verification *out)
+{
+    const char *directory = hf_archived_directory(checkpoint);
+    json_t *metadata = json_object_get(checkpoint, "metadata");
+    json_auto_t *file =
+        directory[0] != '\0' && json_is_integer(metadata)
+            ? json_pack("{s:O, s:s, s:O*}", "file", metadata, "how", "metadata", "copy",
+                        json_is_true(json_object_get(checkpoint, "wrong_paths"))
+                            ? json_object_get(checkpoint, "copy")
+                            : NULL)
+            : NULL;
+    struct hf_completed_file completed = {.file = NULL};
+    struct hf_error why = {0};
+
+    *out = (struct hf_verification){.verdict = HF_RESTORABLE};
+    enum hf_status status = hf_archived_copy_read(&m->archive, checkpoint, &completed, &why);
+    if (status == HF_OK && !completed.has_states) {
+        if (directory[0] != '\0')
+            predict_directory(m, verifier, directory, out);
+        return;
+    }
+    if (status == HF_OK && predict_metadata(m, verifier, directory, file, out))
+        return;
+    completed = (struct hf_completed_file){.file = predict_file,
+                                           .arg = &(struct entry_files){m, verifier, out}};
+    if (status == HF_OK)
+        status = hf_archived_copy_read(&m->archive, checkpoint, &completed, &why);
+    if (status != HF_OK || (out->verdict == HF_RESTORABLE && m->moves.count > 0))
+        hf_import_warn(
+            m,
+            "not checked: the files at the rewritten paths of checkpoint %" JSON_INTEGER_FORMAT
+            ": %s",
+            hf_json_int(checkpoint, "id"),
+            status != HF_OK
+                ? why.text
+                : "they exist, but only the import can verify them without a _metadata");
+}
+
+/* Follows check_checkpoint. */
+static void predict_checkpoint(struct hf_import *m, struct hf_verifier *verifier,
+                               const json_t *checkpoint, struct hf_verification *out)
+{
+    const char *directory = hf_archived_directory(checkpoint);
+    const bool has_entry = hf_import_is_file(hf_import_planned(m, checkpoint, "entry"));
+
+    *out = (struct hf_verification){.verdict = HF_RESTORABLE};
+    if (directory[0] != '\0' && (!has_entry || !needs_entry(checkpoint)))
+        predict_directory(m, verifier, directory, out);
+    if (has_entry && out->verdict == HF_RESTORABLE &&
+        (m->moves.count > 0 || needs_entry(checkpoint))) {
+        hf_verification_release(out);
+        predict_entry(m, verifier, checkpoint, out);
+    }
+}
+
+/* `v` is of the snapshot that the job starts from. */
+static void correct_verdict(struct hf_import *m, const json_t *job, const struct hf_verification *v)
+{
+    json_t *entry;
+    size_t i;
+
+    if (v->verdict == HF_RESTORABLE || (v->verdict == HF_NOT_CHECKED && !may_be_rewritten(m, job)))
+        return;
+    hf_job_fault_add(&m->fault, hf_json_text(job, "id"), v->verdict, v->reason.text);
+    json_array_foreach(m->verdicts, i, entry)
+    {
+        if (json_equal(json_object_get(entry, "id"), json_object_get(job, "id")) &&
+            strcmp(hf_json_text(entry, "verdict"), hf_restorability_name(HF_NOT_RESTORABLE)) != 0)
+            hf_verification_to_json(v, entry);
+    }
+}
+
+/* Follows check_job, but continues after a fault so that each job has its verdict. */
+static void predict_job(struct hf_import *m, struct hf_verifier *verifier, const json_t *job,
+                        struct hf_error *first)
+{
+    const char *restore_path = hf_json_text(job, "restore_path");
+    const json_t *checkpoints = json_object_get(job, "checkpoints");
+    const size_t count = json_array_size(checkpoints);
+
+    for (size_t i = 0; i < count || (i == 0 && restore_path[0] != '\0'); i++) {
+        const json_t *checkpoint = json_array_get(checkpoints, i);
+        const char *name = checkpoint != NULL ? hf_archived_directory(checkpoint) : restore_path;
+        struct hf_verification v;
+        struct hf_error why = {0};
+        if (checkpoint != NULL)
+            predict_checkpoint(m, verifier, checkpoint, &v);
+        else
+            predict_directory(m, verifier, restore_path, &v);
+        if (i + 1 >= count)
+            correct_verdict(m, job, &v);
+        if (name[0] == '\0')
+            name = hf_json_text(hf_import_planned(m, checkpoint, "entry"), "uri");
+        if (judge(m, name, &v, &why) != HF_OK && first->status == HF_OK)
+            *first = why;
+    }
+}
+
+enum hf_status hf_import_predict_target(struct hf_import *m, struct hf_error *err)
+{
+    struct hf_error first = {0};
+    const json_t *job;
+    size_t i;
+
+    if (m->unwritten > 0 && json_array_size(json_object_get(m->archive.manifest, "state")) > 0)
+        return HF_OK;
+    struct hf_verifier *verifier = hf_verifier_new(m->places);
+    json_array_foreach(json_object_get(m->plan, "jobs"), i, job)
+    {
+        if (!hf_export_has_ended(m->plan, job, false))
+            predict_job(m, verifier, job, &first);
+    }
+    hf_verifier_free(verifier);
+    return first.status == HF_OK ? HF_OK : hf_error_set(err, first.status, "%s", first.text);
 }

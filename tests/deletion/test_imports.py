@@ -35,6 +35,20 @@ class ImportScenario(Scenario):
         self.store_job(self.kubernetes, "orders", JOB_A, checkpoint)
         return checkpoint, shared
 
+    def suspended_with_state_handles(self):
+        """The same with a completedCheckpoint file that lists the state files, as Flink's does."""
+        shared = self.state_file(f"{self.cp1}/{JOB_A}/shared")
+        checkpoint = self.checkpoint(f"{self.cp1}/{JOB_A}", 1, [shared])
+        files = flink_format.referenced_files(read(f"{checkpoint}/_metadata"))
+        self.kubernetes.add("orders", JOB_A, GRAPH, flink_format.job_graph("orders"), "0" * 12)
+        self.kubernetes.add("orders", JOB_A, 1, flink_format.completed_checkpoint(1, self.uri(checkpoint), self.clock.now_ms(), True, files=files), "1" * 12)
+        self.kubernetes.set_counter("orders", JOB_A, 2)
+        return checkpoint, shared
+
+    def rewrite_shared(self, directory):
+        """A rule that covers the checkpoint's shared files, but not its directory."""
+        return "--rewrite", f"{self.uri(self.cp1)}/{JOB_A}/shared={self.uri(directory)}"
+
     def suspended_on_holdfast(self):
         job = PluginJob(self, "orders", JOB_A, self.cp1)
         job.complete(1, [job.shared_file()])
@@ -1308,7 +1322,41 @@ class JobsThatCannotStart(ImportScenario):
     def test_a_dry_run_does_not_vouch_for_rewritten_paths(self):
         self.store_job(self.kubernetes, "orders", JOB_A, self.checkpoint(f"{self.cp1}/{JOB_A}", 1))
         move = self.import_(self.kubernetes, self.daemon, "--move", "--rewrite", f"{self.uri(self.cp1)}={self.uri(self.cp2)}", "--dry-run")
-        self.assertEqual(["the files at the rewritten paths" in self.prepare(*move, *more).output for more in ((), ("--with-files",))], [True, False])
+        self.assertEqual([self.attempt(*move, *more).code for more in ((), ("--with-files",))], [5, 0], self.explain(""))
+        self.assert_exits(5, *move[:-1])
+
+    def test_a_dry_run_has_the_result_of_the_import_at_rewritten_paths(self):
+        cases = ("copied", 0, "restorable"), ("missing", 5, "not restorable"), ("truncated", 5, "not restorable"), ("unmounted", 5, "not restorable"), ("viewfs", 8, "not checked")
+        for (state, code, verdict), rule, from_archive in itertools.product(cases, (f"/{JOB_A}/shared", ""), (False, True)):
+            if not rule and state == "viewfs":
+                continue
+            with self.subTest(state=state, rule=rule, from_archive=from_archive):
+                self.reset()
+                _, shared = self.suspended_with_state_handles()
+                if state != "unmounted":
+                    shutil.copytree(self.cp1, self.cp2, dirs_exist_ok=True)
+                if state == "missing":
+                    os.remove(self.in_cp2(shared))
+                elif state == "truncated":
+                    os.truncate(self.in_cp2(shared), 1)
+                new = {"viewfs": "viewfs://x", "unmounted": self.uri(f"{self.storage.root}/absent/mount")}.get(state, self.uri(self.cp2))
+                source = (self.export(self.kubernetes),) if from_archive else ("--from", "kubernetes")
+                command = "import", *source, "--to", "holdfast", "--cluster-id", "orders", "--allow-missing-notes", "--rewrite", f"{self.uri(self.cp1)}{rule}={new}{rule}"
+                dry, table = self.attempt(*command, "--dry-run", "-o", "json"), self.attempt(*command, "--dry-run")
+                self.assertEqual([dry.code, table.code, self.attempt(*command).code], [code] * 3, self.explain(""))
+                if code != 0 or not from_archive:
+                    self.assertEqual(re.findall(r'"verdict": ?"([a-z ]+)"', dry.output), [verdict], self.explain(""))
+                if from_archive:
+                    shutil.rmtree(source[0])
+
+    def test_a_dry_run_checks_the_rewritten_paths_of_a_checkpoint_without_metadata(self):
+        checkpoint, shared = self.suspended_with_state_handles()
+        shutil.copytree(self.cp1, self.cp2, dirs_exist_ok=True)
+        os.remove(f"{checkpoint}/_metadata")
+        command = self.import_(self.kubernetes, self.daemon, *self.rewrite_shared(self.in_cp2(os.path.dirname(shared))))
+        self.assertIn("not checked: the files at the rewritten paths", self.succeed(*command, "--dry-run").output)
+        os.remove(self.in_cp2(shared))
+        self.assertEqual([self.attempt(*command, *more).code for more in (("--dry-run",), ())], [5, 5], self.explain(""))
 
     def test_checkpoints_that_are_not_mounted_here_and_keep_their_paths_are_no_fault(self):
         self.with_a_jar(self.kubernetes)
