@@ -344,9 +344,12 @@ static void add_warnings(struct undo *u)
     if (m->changed > 0)
         hf_import_warn(m, "%" PRIu64 " file(s) are kept because they have changed since the import",
                        m->changed);
-    if (m->left > 0)
+    if (m->left_unchecked > 0)
+        hf_import_warn(m, "%" PRIu64 " file(s) are kept; not checked: whether a job needs them: %s",
+                       m->left_unchecked, m->left_unchecked_why);
+    if (m->left > m->left_unchecked)
         hf_import_warn(m, "%" PRIu64 " file(s) are kept because another import needs them: %s",
-                       m->left, m->left_to);
+                       m->left - m->left_unchecked, m->left_to);
 }
 
 static int undo_run(struct undo *u)

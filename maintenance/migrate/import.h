@@ -111,6 +111,9 @@ struct hf_import {
     /* Files that an undo has left, and the first import that needs one. */
     uint64_t left;
     char left_to[512];
+    /* Those of them for which it is unknown whether anything needs them, and the first cause. */
+    uint64_t left_unchecked;
+    char left_unchecked_why[512];
     /* One of them is a replaced _metadata that the source uses too. */
     bool has_left_shared;
     /* Files that an undo has kept because their content has changed. */

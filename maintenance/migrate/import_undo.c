@@ -1,16 +1,19 @@
 /* Reverts the files of an import through the executor: it restores each replaced _metadata, and
  * moves each created file to the trash. The import's HA files are moved first, so that any HA file that
- * still points to a copied checkpoint is of another import. */
+ * still points to a copied checkpoint is of another import. The source points to a checkpoint whose
+ * directory was not copied, so there only a reference to a file counts. */
 #include "maintenance/migrate/import.h"
 
 #include "backends/common/json_buf.h"
 #include "base/memory.h"
 #include "base/mutant.h"
+#include "base/uri.h"
 #include "maintenance/migrate/import_listing.h"
 #include "maintenance/migrate/import_record.h"
 #include "maintenance/migrate/import_results.h"
 #include "maintenance/roots/checkpoint_object.h"
 #include "maintenance/roots/locations.h"
+#include "maintenance/roots/root_reader.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -26,9 +29,16 @@ struct undo {
     /* The search for the HA files of other imports; NULL until a file requires it. */
     struct hf_stored_roots *stored;
     bool has_listings;
-    /* Such a file points to one of the import's checkpoints. */
+    /* Such a file points to a checkpoint whose directory the import has copied. */
     bool is_referenced;
+    /* The other checkpoints that HA files point to, and the references of their _metadata. */
+    struct hf_roots unmoved;
+    json_t *unmoved_homes;
+    struct hf_references *references;
 };
+
+/* In the order of the undo. The source's _metadata references the copies until it is restored. */
+enum part { HA_FILES, SOURCE_METADATA, COPIES, PART_COUNT };
 
 /* ------------------------------------------------------------------------------ the roots */
 
@@ -113,7 +123,7 @@ static bool is_left(struct hf_import *m, const char *uri)
         if (who == NULL && hf_files_by_uri_is_below(m->places, folder, uri))
             who = json_string_value(value);
     }
-    if (who != NULL && m->left++ == 0)
+    if (who != NULL && m->left++ == m->left_unchecked)
         snprintf(m->left_to, sizeof m->left_to, "%s", who);
     return who != NULL;
 }
@@ -161,6 +171,39 @@ static const char *cluster_pointing_to(const struct undo *u, const char *checkpo
     return NULL;
 }
 
+static enum hf_import_change change_of(const struct hf_import *m, const json_t *file)
+{
+    const enum hf_import_change change = hf_import_record_get(file);
+
+    return change != HF_IMPORT_FOUND ? change
+                                     : hf_import_record_get(json_object_get(
+                                           m->files.inherited, hf_json_text(file, "uri")));
+}
+
+static bool is_copied(const struct hf_import *m, const char *checkpoint)
+{
+    const enum hf_import_change change = change_of(m, hf_import_planned_metadata(m, checkpoint));
+
+    return change == HF_IMPORT_MADE || change == HF_IMPORT_REPLACED;
+}
+
+static enum hf_status add_unmoved(struct undo *u, const json_t *job, const char *directory,
+                                  const char *cluster, struct hf_error *err)
+{
+    char home[HF_GC_FILES_PATH_MAX];
+
+    hf_root_home(directory, home);
+    hf_roots_add(&u->unmoved, &(struct hf_root){.kind = HF_ROOT_CHECKPOINT,
+                                                .state = HF_ROOT_DECLARED,
+                                                .uri = directory,
+                                                .source = "storage",
+                                                .cluster = cluster,
+                                                .job = hf_json_text(job, "id")});
+    return json_object_set_new_nocheck(u->unmoved_homes, home, json_true()) == 0
+               ? HF_OK
+               : hf_error_set(err, HF_NO_MEMORY, "out of memory");
+}
+
 static enum hf_status find_pointer(void *arg, const json_t *job, const char *checkpoint,
                                    struct hf_error *err)
 {
@@ -170,7 +213,6 @@ static enum hf_status find_pointer(void *arg, const json_t *job, const char *che
     char parent[HF_GC_FILES_PATH_MAX];
     struct hf_gc_entry entry;
 
-    (void)job;
     if (u->is_referenced ||
         hf_files_by_uri_look(m->places, checkpoint, &entry, NULL) == HF_INVALID ||
         !hf_location_spell(HF_BYTES_OF_STRING(checkpoint), directory))
@@ -179,6 +221,11 @@ static enum hf_status find_pointer(void *arg, const json_t *job, const char *che
     const enum hf_status status = hf_stored_roots_search(u->stored, parent, HF_STORED_JOB, err);
     const char *cluster = cluster_pointing_to(u, directory);
     const char *unreached = hf_stored_roots_unreached(u->stored, parent);
+    if (status == HF_OK && cluster != NULL && !is_copied(m, checkpoint)) {
+        if (unreached == NULL)
+            return add_unmoved(u, job, directory, cluster, err);
+        cluster = NULL;
+    }
     u->is_referenced = status == HF_OK && (cluster != NULL || unreached != NULL);
     if (u->is_referenced && m->left == 0 && cluster == NULL)
         snprintf(m->left_to, sizeof m->left_to, "not checked: %.450s", unreached);
@@ -195,13 +242,85 @@ static enum hf_status search_ha_files(struct undo *u, struct hf_error *err)
     if (u->stored != NULL || u->run.dry_run)
         return HF_OK;
     u->stored = hf_stored_roots_new(&(struct hf_stored_options){.storages = u->import->places});
-    if (u->stored == NULL)
+    u->unmoved_homes = json_object();
+    if (u->stored == NULL || u->unmoved_homes == NULL)
         return hf_error_set(err, HF_NO_MEMORY, "out of memory while undoing the import");
     hf_stored_roots_explain(u->stored, &(struct hf_roots){0});
-    const enum hf_status status = hf_import_each_checkpoint(u->import->plan, find_pointer, u, err);
+    enum hf_status status = hf_import_each_checkpoint(u->import->plan, find_pointer, u, err);
+    if (status == HF_OK && json_object_size(u->unmoved_homes) > 0)
+        status = hf_references_read(&u->unmoved,
+                                    &(struct hf_references_options){.storages = u->import->places},
+                                    &u->references, err);
     return status == HF_OK
                ? HF_OK
                : hf_error_wrap(err, status, "cannot check whether another import needs the files");
+}
+
+/* Ignores the scheme and the host, because one storage can have several names. */
+static bool is_in(const char *uri, const char *directory)
+{
+    const char *path = hf_uri_parse(uri).path;
+    const char *outer = hf_uri_parse(directory).path;
+
+    return strcmp(path, outer) == 0 || hf_path_is_below(path, outer);
+}
+
+/* The search does not record the references of an HA file into the directory of its own job. */
+static const char *unmoved_home_of(const struct undo *u, const char *uri)
+{
+    char parent[HF_GC_FILES_PATH_MAX];
+    struct hf_location here = {0};
+    const char *result = NULL;
+    const char *home;
+    json_t *unused;
+
+    hf_location_parent(uri, parent);
+    const bool is_known = hf_location_init(&here, parent);
+    json_object_foreach(u->unmoved_homes, home, unused)
+    {
+        struct hf_location other = {0};
+        if (result == NULL &&
+            (!is_known || !hf_location_init(&other, home) || is_in(here.spelled, other.spelled) ||
+             is_in(here.resolved, other.resolved)))
+            result = home;
+        hf_location_release(&other);
+    }
+    hf_location_release(&here);
+    return result;
+}
+
+/* Whether HA files that point to a checkpoint in its original directory may need this file. */
+static bool is_left_for_unmoved(const struct undo *u, const char *uri)
+{
+    struct hf_import *m = u->import;
+    char path[HF_GC_FILES_PATH_MAX];
+    char text[sizeof m->left_to];
+    struct hf_gc_files *files;
+
+    if (u->references == NULL || hf_files_by_uri_find(m->places, uri, &files, path, NULL) != HF_OK)
+        return false;
+    struct hf_need need = hf_stored_roots_find(u->stored, uri, path, NULL);
+    if (need.kind == HF_NOT_NEEDED)
+        need = hf_references_find(u->references, uri);
+    const char *unread = hf_stored_roots_unread(u->stored);
+    const char *home = unmoved_home_of(u, uri);
+    if (need.kind != HF_NOT_NEEDED)
+        hf_need_text(&need, text, sizeof text);
+    else if (unread != NULL)
+        snprintf(text, sizeof text, "%s", unread);
+    else if (home != NULL)
+        snprintf(text, sizeof text,
+                 "they are in %.300s, and HA files of the source or of another import point to a "
+                 "checkpoint there",
+                 home);
+    else
+        return false;
+    if (need.kind == HF_NEEDED && m->left == m->left_unchecked)
+        memcpy(m->left_to, text, sizeof text);
+    if (need.kind != HF_NEEDED && m->left_unchecked++ == 0)
+        snprintf(m->left_unchecked_why, sizeof m->left_unchecked_why, "%s", text);
+    m->left++;
+    return true;
 }
 
 static enum hf_status still_needed(const struct hf_executor_result *result, struct hf_error *err)
@@ -340,8 +459,14 @@ static enum hf_status trash(const struct undo *u, struct hf_executor_file *files
     return status;
 }
 
-/* Reverts either the files in high-availability.storageDir, or all others. */
-static enum hf_status undo_part(struct undo *u, bool takes_ha_files, struct hf_error *err)
+static enum part part_of(const struct hf_import *m, const char *uri, enum hf_import_change change)
+{
+    return hf_import_is_ha_file(m, uri)          ? HA_FILES
+           : change == HF_IMPORT_REPLACED_SHARED ? SOURCE_METADATA
+                                                 : COPIES;
+}
+
+static enum hf_status undo_part(struct undo *u, enum part part, struct hf_error *err)
 {
     struct hf_import *m = u->import;
     const json_t *planned = json_object_get(m->plan, "files");
@@ -358,11 +483,9 @@ static enum hf_status undo_part(struct undo *u, bool takes_ha_files, struct hf_e
     json_array_foreach(planned, i, file)
     {
         const char *uri = hf_json_text(file, "uri");
-        enum hf_import_change change = hf_import_record_get(file);
-        if (change == HF_IMPORT_FOUND)
-            change = hf_import_record_get(json_object_get(m->files.inherited, uri));
+        const enum hf_import_change change = change_of(m, file);
         if (status != HF_OK || !hf_import_is_file(file) || change == HF_IMPORT_FOUND ||
-            hf_import_is_ha_file(m, uri) != takes_ha_files)
+            part_of(m, uri, change) != part)
             continue;
         status = u->has_listings ? HF_OK : hf_import_listings_take(m, err);
         u->has_listings = true;
@@ -372,10 +495,10 @@ static enum hf_status undo_part(struct undo *u, bool takes_ha_files, struct hf_e
             m->has_left_shared = m->has_left_shared || change == HF_IMPORT_REPLACED_SHARED;
             continue;
         }
-        if (!takes_ha_files && change != HF_IMPORT_REPLACED_SHARED) {
+        if (part == COPIES) {
             status = search_ha_files(u, err);
             m->left += u->is_referenced;
-            if (status != HF_OK || u->is_referenced)
+            if (status != HF_OK || u->is_referenced || is_left_for_unmoved(u, uri))
                 continue;
         }
         if (change != HF_IMPORT_MADE) {
@@ -407,11 +530,14 @@ enum hf_status hf_import_undo_files(struct hf_import *m, const struct hf_roots_l
                              .dry_run = sources == NULL}};
     enum hf_status status = hf_import_record_mark(m, err);
 
-    m->left = m->changed = 0;
-    for (int part = 0; status == HF_OK && part < 2; part++) {
+    m->left = m->left_unchecked = m->changed = 0;
+    for (enum part part = HA_FILES; status == HF_OK && part < PART_COUNT; part++) {
         hf_gc_store_id(id);
-        status = undo_part(&u, part == 0, err);
+        status = undo_part(&u, part, err);
     }
+    hf_references_free(u.references);
+    json_decref(u.unmoved_homes);
+    hf_roots_release(&u.unmoved);
     hf_stored_roots_free(u.stored);
     return status;
 }

@@ -945,6 +945,34 @@ class Undo(ImportScenario):
         self.succeed("undo", note)
         self.check(not self.copies(), "the repeated undo did not finish")
 
+    def test_undo_removes_the_copies_of_a_checkpoint_that_kept_its_directory(self):
+        for in_bucket, options in itertools.product((False, True), ((), ("--move",))):
+            self.reset(in_bucket=in_bucket)
+            checkpoint, shared = self.suspended_with_state_handles()
+            rule = self.rewrite_shared(self.in_cp2(os.path.dirname(shared)))
+            note = self.undo_id(self.prepare(*self.import_(self.kubernetes, self.daemon, "--with-files", *rule, *options)))
+            self.assert_exist(self.in_cp2(shared))
+            self.assertNotIn(messages.FILES_OF_OTHER_IMPORT, self.succeed("undo", note).output)
+            self.assert_deleted(self.in_cp2(shared))
+            self.assert_intact(checkpoint)
+            self.assert_recoverable(self.kubernetes)
+
+    def test_undo_keeps_such_copies_if_the_ha_files_of_another_import_may_reference_them(self):
+        """The search cannot tell that for copies in the job's own directory, or if the other HA files are not mounted."""
+        for place, is_mounted in ("cp2", True), ("cp2", False), ("job", True):
+            self.reset()
+            _, shared = self.suspended_with_state_handles()
+            directory = f"{self.cp2}/{JOB_A}/shared" if place == "cp2" else f"{self.cp1}/{JOB_A}/taskowned"
+            note = self.undo_id(self.prepare(*self.import_(self.kubernetes, self.daemon, "--with-files", *self.rewrite_shared(directory))))
+            other = f"{self.sandbox.work}/elsewhere/{place}-{is_mounted}"
+            require(self.attempt(*self.import_(self.daemon, self.zookeeper, "--storage-dir", self.uri(other)), user="bob").code == 0, self.explain("the second import failed"))
+            if not is_mounted:
+                shutil.rmtree(other)
+            output = self.succeed("undo", note).output
+            self.assert_exist(f"{directory}/{os.path.basename(shared)}")
+            self.assertEqual(messages.FILES_OF_OTHER_IMPORT in output, place == "cp2", self.explain(""))
+            self.assertEqual("whether a job needs them" in output, place == "job", self.explain(""))
+
     def test_undo_moves_files_to_the_trash(self):
         _, shared = self.suspended_on_kubernetes_ha()
         self.succeed("undo", self.undo_id(self.prepare(*self.import_(self.kubernetes, self.daemon, *self.copy_to_cp2()))))
