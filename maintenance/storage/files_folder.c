@@ -537,14 +537,17 @@ enum hf_status hf_files_folder_check_create(const char *path, struct hf_error *e
     enum hf_status status = hf_gc_path(directory, err, "%s%s", path[0] == '/' ? "" : "./", path);
     if (status != HF_OK)
         return status;
+    size_t levels = 0;
     do {
         char *slash = strrchr(directory, '/');
         slash[slash == directory] = '\0';
+        levels++;
     } while (lstat(directory, &st) != 0 && errno == ENOENT && strchr(directory, '/') != NULL);
     status = hf_safe_folder(directory, &fd, err);
-    return status != HF_OK || faccessat(fd, ".", W_OK | X_OK, 0) == 0
-               ? status
-               : hf_safe_errno(err, directory);
+    /* The flush of a new file opens its directory for reading. */
+    const int needed = W_OK | X_OK | (levels == 1 ? R_OK : 0);
+    return status != HF_OK || faccessat(fd, ".", needed, 0) == 0 ? status
+                                                                 : hf_safe_errno(err, directory);
 }
 
 static enum hf_status folder_create_from(struct hf_gc_files *files, const char *path,

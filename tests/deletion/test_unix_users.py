@@ -446,6 +446,19 @@ class Users(Tree):
             self.assertEqual(entries(self.storage.root), before)
             self.run_as(user, *command, code=code)
 
+    def test_a_dry_run_predicts_that_a_note_needs_a_readable_directory(self):
+        for closed, code in (".holdfast/borrowers", 8), ("", 0):
+            self.reset()
+            far = f"{self.storage.root}/teams/b/checkpoints"
+            self.store_job(self.kubernetes, "orders", JOB_A, self.checkpoint(f"{far}/{JOB_A}", 1))
+            os.makedirs(f"{far}/.holdfast/borrowers")
+            give(self.storage.root, group=SHARED, directories=0o775)
+            if closed:
+                os.chmod(f"{far}/{closed}", 0o733)
+            for options in ("--dry-run",), ():
+                self.run_as(OPERATOR, "import", "--from", "kubernetes", "--kubeconfig", self.sandbox.kubeconfig, "--to", "holdfast", "--cluster-id", "orders", "--yes",
+                            *options, code=code)
+
     def test_a_dry_run_predicts_whether_the_import_can_write_its_records(self):
         self.store_job(self.kubernetes, "orders", JOB_A, self.checkpoint(f"{self.cp1}/{JOB_A}", 1))
         state, archive = f"{self.sandbox.work}/state-of-flink", f"{self.sandbox.work}/orders.export"
