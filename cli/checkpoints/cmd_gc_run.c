@@ -84,13 +84,24 @@ static int tell_run(struct hf_gc_cli_plan *p, const char *id, const struct hf_gc
     return 0;
 }
 
-/* False: stop with *out_code. */
-static bool confirm(struct hf_gc_cli_plan *p, uint64_t files, int *out_code)
+/* The result counts no directories, so the confirmation and the progress do not either. */
+static uint64_t count_files(const struct hf_gc_cli_plan *p)
 {
+    return hf_gc_planning_sum(p->plan.count, HF_GC_DELETE) - p->plan.count[HF_GC_EMPTY];
+}
+
+/* False: stop with *out_code. */
+static bool confirm(struct hf_gc_cli_plan *p, int *out_code)
+{
+    const uint64_t files = count_files(p);
+    const uint64_t directories = p->plan.count[HF_GC_EMPTY];
+    const bool has_only_directories = files == 0 && directories > 0;
     const struct hf_cli_change change = {
-        .action = p->cli->opt.delete_ ? "Delete permanently" : "Move to the trash",
-        .count = files,
-        .unit = "file",
+        .action = has_only_directories  ? "Delete empty directories"
+                  : p->cli->opt.delete_ ? "Delete permanently"
+                                        : "Move to the trash",
+        .count = has_only_directories ? directories : files,
+        .unit = has_only_directories ? "path" : "file",
         .bytes = hf_gc_planning_sum(p->plan.bytes, HF_GC_DELETE),
         .scope = p->plan.target->uri,
         .warnings = {hf_gc_cli_plan_warning(p)},
@@ -147,7 +158,7 @@ static enum hf_status preview(struct hf_gc_cli_plan *p, int *out_code, struct hf
         return status;
     uint64_t planned = hf_gc_planning_sum(p->plan.count, HF_GC_DELETE);
     if (p->cli->opt.dry_run) {
-        (void)!confirm(p, planned, out_code);
+        (void)!confirm(p, out_code);
     } else if (planned > 0) {
         if (hf_gc_cli_plan_warning(p) != NULL)
             hf_cli_warn("%s", hf_gc_cli_plan_warning(p));
@@ -178,7 +189,7 @@ static enum hf_status perform(struct hf_gc_cli_plan *p, int *out_code, struct hf
     }
     const struct hf_gc_target *target = p->plan.target; /* the planning may have replaced it */
     uint64_t planned = hf_gc_planning_sum(p->plan.count, HF_GC_DELETE);
-    const bool is_confirmed = status == HF_OK && (planned == 0 || confirm(p, planned, out_code));
+    const bool is_confirmed = status == HF_OK && (planned == 0 || confirm(p, out_code));
     if (is_confirmed)
         status = hf_gc_review_note_claims(target, err);
     if (status != HF_OK || planned == 0 || !is_confirmed) {
@@ -189,7 +200,7 @@ static enum hf_status perform(struct hf_gc_cli_plan *p, int *out_code, struct hf
     }
     if (trash)
         hf_gc_folder_note(p->cli, target->uri, p->plan.leftovers != NULL);
-    struct going going = {{.what = trash ? "moving" : "deleting"}, planned};
+    struct going going = {{.what = trash ? "moving" : "deleting"}, count_files(p)};
     const struct hf_roots_loader roots =
         p->plan.leftovers != NULL ? hf_cli_ha_files_loader(p->cli) : hf_cli_roots_loader(p->cli);
     const struct hf_gc_apply apply = {

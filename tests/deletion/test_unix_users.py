@@ -3,6 +3,7 @@ import glob
 import itertools
 import os
 import pwd
+import re
 import shutil
 import stat
 import subprocess
@@ -75,6 +76,16 @@ class Directories(Tree):
         self.prepare("undo", sweep)
         self.prepare("undo", run)
         self.assert_exist(f"{job}/taskowned")
+
+    def test_a_confirmation_counts_the_same_files_as_the_result(self):
+        job = f"{self.cp1}/{JOB_A}"
+        self.checkpoint(job, 2)
+        self.state_file(f"{job}/shared")
+        os.mkdir(f"{job}/chk-1")
+        self.wait(60 * DAY)
+        output = self.prepare("gc", "run", job, "--ended").output
+        self.assertEqual(re.findall(r"trash: (\d+) file|^(\d+) file\(s\), ", output, re.M), [("1", ""), ("", "1")], self.explain(""))
+        self.assertFalse(os.path.exists(f"{job}/chk-1"))
 
     def test_a_purge_leaves_no_directories_in_the_trash(self):
         self.ended_job()
