@@ -62,6 +62,14 @@ const json_t *hf_import_planned_metadata(const struct hf_import *m, const char *
     return NULL;
 }
 
+void hf_import_state_directory(const char *snapshot, char out[HF_GC_FILES_PATH_MAX])
+{
+    snprintf(out, HF_GC_FILES_PATH_MAX, "%s", snapshot);
+    char *slash = strrchr(out, '/');
+    if (slash != NULL && strncmp(slash, "/chk-", 5) == 0)
+        *slash = '\0';
+}
+
 void hf_import_warn(struct hf_import *m, const char *format, ...)
 {
     va_list arguments;

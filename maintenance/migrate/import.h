@@ -166,6 +166,8 @@ const json_t *hf_import_archived(const struct hf_import *m, json_int_t file);
 json_t *hf_import_planned(const struct hf_import *m, const json_t *item, const char *key);
 /* The _metadata that the plan has for a directory at the target, or NULL. */
 const json_t *hf_import_planned_metadata(const struct hf_import *m, const char *directory);
+/* The directory that has a snapshot's own files: the job's for chk-N, otherwise the snapshot's. */
+void hf_import_state_directory(const char *snapshot, char out[HF_GC_FILES_PATH_MAX]);
 /* Applies --rewrite to a URI. False: the result is too long. */
 bool hf_import_moved(const struct hf_import *m, const char *uri, char out[HF_GC_FILES_PATH_MAX]);
 /* Writes where a blob of the archive belongs if the target's storageDir is `storage`. False: the URI is

@@ -5,7 +5,6 @@
 #include "backends/common/json_buf.h"
 #include "maintenance/migrate/archived_checkpoint.h"
 #include "maintenance/migrate/job_fault.h"
-#include "maintenance/roots/root_reader.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -230,7 +229,7 @@ static void find_missing_file(const struct hf_import *m, const char *directory,
     const json_t *problem;
     size_t i;
 
-    hf_root_home(directory, home);
+    hf_import_state_directory(directory, home);
     json_array_foreach(v->problems, i, problem)
     {
         const char *uri = hf_json_text(problem, "path");

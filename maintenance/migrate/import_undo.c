@@ -13,7 +13,6 @@
 #include "maintenance/migrate/import_results.h"
 #include "maintenance/roots/checkpoint_object.h"
 #include "maintenance/roots/locations.h"
-#include "maintenance/roots/root_reader.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -192,7 +191,7 @@ static enum hf_status add_unmoved(struct undo *u, const json_t *job, const char 
 {
     char home[HF_GC_FILES_PATH_MAX];
 
-    hf_root_home(directory, home);
+    hf_import_state_directory(directory, home);
     hf_roots_add(&u->unmoved, &(struct hf_root){.kind = HF_ROOT_CHECKPOINT,
                                                 .state = HF_ROOT_DECLARED,
                                                 .uri = directory,
