@@ -63,7 +63,7 @@ enum hf_stream_format {
     HF_STREAM_OPAQUE,
     /* Managed keyed state. A key group other than group 0 begins at `last_offset`. */
     HF_STREAM_KEY_GROUPS,
-    /* The same in the canonical savepoint format. The handle covers all of the stream's key groups. */
+    /* The canonical savepoint format, in which that may be group 0. The handle covers all key groups. */
     HF_STREAM_CANONICAL,
     /* A file of the state changelog. The handle's change set begins at `last_offset`. */
     HF_STREAM_CHANGELOG,

@@ -60,7 +60,7 @@ static void merge(struct hf_copy_file *file, const struct hf_copy_file *same)
     file->size = same->size > file->size ? same->size : file->size;
     file->is_merged = file->is_merged || same->is_merged;
     file->is_shared = file->is_shared && same->is_shared;
-    file->rejects_zeros = file->rejects_zeros && same->rejects_zeros;
+    file->rejects_zeros = file->rejects_zeros || same->rejects_zeros;
 }
 
 static enum hf_status on_handle(void *arg, const struct hf_metadata_handle *handle)
@@ -74,7 +74,7 @@ static enum hf_status on_handle(void *arg, const struct hf_metadata_handle *hand
                                 .is_merged = handle->kind == HF_METADATA_SEGMENT,
                                 .is_shared = handle->role == HF_METADATA_SHARED,
                                 .is_relative = handle->kind == HF_METADATA_RELATIVE,
-                                .rejects_zeros = hf_blank_is_fault(handle)};
+                                .rejects_zeros = handle->offset == 0 && hf_blank_is_fault(handle)};
 
     if (handle->kind == HF_METADATA_INLINE)
         return HF_OK;

@@ -321,6 +321,13 @@ class ZeroFilledEnds(PluginJob):
         self.key_groups(0, [], 0, 5000)
         self.judge(RESTORABLE, bytes(5000))
 
+    def test_a_copy_rejects_only_zeros_that_its_checkpoint_references(self):
+        self.state.write_bytes(bytes(5000) + b"x" * 100)
+        for offset, code in (5000, 0), (0, 10):
+            self.key_groups(0, [6], 100, offset)
+            copied = run("checkpoints", "copy", self.folder, self.dir / f"copy-{offset}")
+            self.assertEqual(copied.returncode, code, copied.stderr)
+
     def test_a_merged_file_may_begin_with_zeros_in_the_options_segment(self):
         self.database(("OPTIONS-7", 5000, 0), ("MANIFEST-5", 100, 5000))
         self.judge(RESTORABLE, bytes(5000) + b"x" * 100)
