@@ -346,13 +346,15 @@ static void predict_checkpoint(struct hf_import *m, struct hf_verifier *verifier
     }
 }
 
-/* `v` is of the snapshot that the job starts from. */
+/* `v` is of the snapshot that the job starts from. Without a rule, the job keeps the source's verdict: a
+ * corrupt _metadata stops the import, but Flink can still recover from the serialized checkpoint. */
 static void correct_verdict(struct hf_import *m, const json_t *job, const struct hf_verification *v)
 {
     json_t *entry;
     size_t i;
 
-    if (v->verdict == HF_RESTORABLE || (v->verdict == HF_NOT_CHECKED && !may_be_rewritten(m, job)))
+    if (v->verdict == HF_RESTORABLE || m->moves.count == 0 ||
+        (v->verdict == HF_NOT_CHECKED && !may_be_rewritten(m, job)))
         return;
     hf_job_fault_add(&m->fault, hf_json_text(job, "id"), v->verdict, v->reason.text);
     json_array_foreach(m->verdicts, i, entry)

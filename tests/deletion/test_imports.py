@@ -630,8 +630,10 @@ class ConfiguredResultStores(ImportScenario):
                     os.remove(path)
             else:
                 shutil.rmtree(f"{self.cp1}/{JOB_B}/{deleted}")
-            for options in self.copy_to_cp2(), self.copy_to_cp2()[1:]:
-                self.succeed(*self.import_(self.zookeeper, target, "--dry-run", *options))
+            self.succeed(*self.import_(self.zookeeper, target, "--dry-run", *self.copy_to_cp2()))
+            shutil.copytree(self.cp1, self.cp2)
+            self.succeed(*self.import_(self.zookeeper, target, "--dry-run", *self.copy_to_cp2()[1:]))
+            shutil.rmtree(self.cp2)
             moved = self.succeed(*self.import_(self.zookeeper, target, "--move"))
             self.assertEqual([job_id for job_id, job in target.jobs("orders").items() if job.has_graph], [JOB_A])
             self.succeed("undo", self.undo_id(moved))
