@@ -361,7 +361,7 @@ class Discards(Scenario):
     def test_discard_of_a_checkpoint_that_the_orphan_scanner_sees(self):
         self.sandbox.reset({"orphans.kubernetes": "true", "orphans.kubernetes.kubeconfig": self.sandbox.kubeconfig})
         job = PluginJob(self, "blue", JOB_A, self.cp1)
-        needed, garbage = job.complete(1), job.complete(2)
+        needed, garbage = self.complete_with_state_id(job), f"{job.directory}/chk-2"
         job.complete(3)
         self.store_job(self.kubernetes, "green", JOB_B, needed)
         self.run_daemon_for(2 * HOUR)
@@ -371,7 +371,7 @@ class Discards(Scenario):
     def test_discard_of_a_checkpoint_in_the_daemons_zookeeper_tree(self):
         self.sandbox.reset(door=True)
         job = PluginJob(self, "blue", JOB_A, self.cp1)
-        needed, garbage = job.complete(1), job.complete(2)
+        needed, garbage = self.complete_with_state_id(job), f"{job.directory}/chk-2"
         job.complete(3)
         self.store_job(self.zookeeper, "green", JOB_B, needed)
         self.wait(2 * HOUR)
