@@ -53,12 +53,10 @@ enum hf_stored_start {
     HF_STORED_JOB,
     /* The same, and only the jobs beside it are read. */
     HF_STORED_NEIGHBOURS,
-    /* A directory that contains the directories of jobs. */
+    /* A directory that contains the directories of jobs, at any depth. */
     HF_STORED_JOBS,
     /* The same, but the caller reads everything in it. */
     HF_STORED_SURVEYED_JOBS,
-    /* A directory further up, in which the caller reads everything. */
-    HF_STORED_SURVEYED_TREE,
 };
 /* Reads the checkpoints around `uri`, unless an earlier call has. It covers the widest prefix of a
  * remote storage that may be listed. On a file system it covers the directory above the checkpoint

@@ -370,8 +370,7 @@ static size_t default_root_size(const char *near)
 }
 
 /* Searches a directory, and then those above it up to the root of the storage. */
-static enum hf_status climb(struct searching *s, const char *from, bool has_jobs,
-                            struct hf_error *err)
+static enum hf_status climb(struct searching *s, const char *from, struct hf_error *err)
 {
     struct hf_stored_extent *extent = &s->stored->extent;
     char path[HF_GC_FILES_PATH_MAX];
@@ -381,7 +380,7 @@ static enum hf_status climb(struct searching *s, const char *from, bool has_jobs
 
     if (!hf_uri_is_remote(s->uri)) {
         const size_t recorded = hf_recorded_root_size(s->search.files, from);
-        root_size = has_jobs ? default_root_size(from) : strlen(from);
+        root_size = default_root_size(from);
         if (recorded < root_size && !HF_MUTANT(stored_ignores_recorded_root))
             root_size = recorded;
     }
@@ -673,7 +672,7 @@ static enum hf_status add_near(struct searching *s, const char *near, enum hf_st
     struct hf_stored_roots *stored = s->stored;
 
     if (start != HF_STORED_NEIGHBOURS)
-        return climb(s, near, start != HF_STORED_SURVEYED_TREE, err);
+        return climb(s, near, err);
     if (set_has(s, &stored->neighbourhoods, near) || set_has(s, &stored->searched, near))
         return HF_OK;
     enum hf_status status = hf_gc_search_add(&s->search, near, false, err);

@@ -29,12 +29,11 @@ struct hf_survey_links {
 
 static enum hf_status search_outside(struct hf_surveying *s, struct hf_error *err)
 {
-    enum hf_stored_start start = HF_STORED_SURVEYED_TREE;
+    enum hf_stored_start start = HF_STORED_SURVEYED_JOBS;
 
-    for (size_t i = 0; start != HF_STORED_JOB && i < s->job_count; i++) {
-        const char *path = s->jobs[i]->is.path;
-        if (strchr(path, '/') == NULL)
-            start = path[0] == '\0' ? HF_STORED_JOB : HF_STORED_SURVEYED_JOBS;
+    for (size_t i = 0; i < s->job_count; i++) {
+        if (s->jobs[i]->is.path[0] == '\0')
+            start = HF_STORED_JOB;
     }
     for (size_t i = 0; i < s->is.count; i++) {
         char uri[HF_GC_FILES_PATH_MAX];

@@ -64,6 +64,13 @@ class WideRead(Evidence):
         self.assert_intact(green)
         self.assert_deleted(f"{self.cp1}/{JOB_A}/chk-1")
 
+    def test_a_retention_has_the_extent_of_a_purge_at_any_depth_of_its_jobs(self):
+        lent = self.lender(f"{self.cp1}/blue")
+        green = self.checkpoint(f"{self.cp2}/green/{JOB_B}", 3, [lent])
+        self.assertIn(f"{messages.SEARCH_EXTENT}{self.storage.root}\n", self.retain(self.cp1, "--no-ha", "--delete").output)
+        self.assert_intact(green)
+        self.assert_deleted(f"{self.cp1}/blue/{JOB_A}/chk-1")
+
     def test_the_surroundings_of_the_changelog_are_searched(self):
         changelog = f"{self.storage.root}/changelog/{JOB_A}"
         used, garbage = (self.state_file(f"{changelog}/dstl") for _ in range(2))
@@ -870,6 +877,18 @@ class UnexplainedHaFiles(Evidence):
             self.check("cluster billing" in self.retain(top, *self.kubernetes.options, "--apply").output, "the cluster is not named")
             self.assert_intact(stopped)
             self.assert_deleted(ended)
+
+    def test_a_retention_finds_ha_files_beside_a_directory_with_one_level_for_each_application(self):
+        top = self.uri(self.cp1)
+        for command in ("gc", "run", "--folder", top, "--apply", "--delete"), ("gc", "run", "--folder", top, "--apply"), ("prune", top, "--yes"):
+            self.reset()
+            self.store_job(self.zookeeper, "billing", JOB_A, stopped := self.checkpoint(f"{self.cp1}/billing/{JOB_A}", 1))
+            ended = self.checkpoint(f"{self.cp1}/orders/prod/{JOB_B}", 1)
+            self.clock.advance(wall=40 * DAY)
+            result = self.attempt(*command, *MONTH, *self.kubernetes.options, user=CRON)
+            self.assert_intact(stopped)
+            self.assert_deleted(ended)
+            self.check("cluster billing" in result.output, "the cluster is not named")
 
     def test_a_stopped_job_keeps_its_checkpoint_from_a_deletion_by_name(self):
         self.store_job(self.zookeeper, "billing", JOB_A, stopped := self.checkpoint(f"{self.cp1}/{JOB_A}", 1))
