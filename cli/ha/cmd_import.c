@@ -469,7 +469,8 @@ static int import_write(struct command *c, const char *warning)
     const bool would_stop = t->cli->opt.dry_run && verify_dry_run(c, &faulty) != HF_OK;
     if (!check_notes(c, &err))
         return refuse_without_notes(c, &err);
-    if (t->cli->opt.dry_run && check_records(c, &err) != HF_OK)
+    if (t->cli->opt.dry_run &&
+        (check_records(c, &err) != HF_OK || hf_import_predict_writes(&t->import, &err) != HF_OK))
         return hf_cli_fail(&err);
     if (would_stop)
         return hf_cli_fail_with_verdicts(t->cli, t->import.verdicts, &faulty);

@@ -11,6 +11,7 @@
 #include "maintenance/executor/pins.h"
 #include "maintenance/storage/access.h"
 #include "maintenance/storage/destructive.h"
+#include "maintenance/storage/files_folder.h"
 
 #include <string.h>
 
@@ -623,6 +624,18 @@ enum hf_status hf_executor_replace(const struct hf_executor_run *run,
     if (status != HF_OK || run->dry_run || hf_bytes_equal(hf_buf_bytes(&current), content))
         return status;
     return overwrite(&r, "replace", &current, content);
+}
+
+enum hf_status hf_executor_check_replace(const struct hf_executor_run *run,
+                                         const struct hf_executor_file *file, struct hf_error *err)
+{
+    struct replacing r = {.run = run, .err = err};
+
+    enum hf_status status = replacing_init(&r, file);
+    if (status != HF_OK || r.at.files != hf_files_folder())
+        return status;
+    status = hf_files_folder_check_create(r.saved, err);
+    return status == HF_OK ? hf_files_folder_check_create(r.at.path, err) : status;
 }
 
 enum hf_status hf_executor_revert(const struct hf_executor_run *run,

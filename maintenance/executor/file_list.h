@@ -83,6 +83,10 @@ HF_MUST_USE enum hf_status hf_executor_restore(const struct hf_executor_run *run
 HF_MUST_USE enum hf_status hf_executor_replace(const struct hf_executor_run *run,
                                                const struct hf_executor_file *file,
                                                struct hf_bytes content, struct hf_error *err);
+/* Fails if the permissions of a mounted file system would stop hf_executor_replace. Writes nothing. */
+HF_MUST_USE enum hf_status hf_executor_check_replace(const struct hf_executor_run *run,
+                                                     const struct hf_executor_file *file,
+                                                     struct hf_error *err);
 /* Reverts hf_executor_replace of the same run. `file` describes the new content. HF_OK also if the
  * file already has the old content. HF_NOT_FOUND: the run did not replace the file, or the file no
  * longer exists. HF_CONFLICT: the file has changed since. */

@@ -198,6 +198,8 @@ void hf_import_verify_plan(struct hf_import *m);
 /* Predicts hf_import_verify_target for the checkpoints and restore paths, with the paths that they will
  * have, and corrects `verdicts` and `fault`. Does nothing if the import has yet to write state files. */
 HF_MUST_USE enum hf_status hf_import_predict_target(struct hf_import *m, struct hf_error *err);
+/* Fails if the permissions of a mounted file system would stop hf_import_write_files. Writes nothing. */
+HF_MUST_USE enum hf_status hf_import_predict_writes(struct hf_import *m, struct hf_error *err);
 /* Writes the files that are missing and the listing (import_listing.h), and calls hf_import_verify_target. */
 HF_MUST_USE enum hf_status hf_import_write_files(struct hf_import *m, struct hf_error *err);
 /* Call afterwards. Leaves a note in each directory that a job references from elsewhere. Returns the

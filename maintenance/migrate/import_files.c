@@ -8,6 +8,7 @@
 #include "maintenance/migrate/import_record.h"
 #include "maintenance/migrate/import_results.h"
 #include "maintenance/roots/locations.h"
+#include "maintenance/storage/files_folder.h"
 #include "maintenance/verify/verifier.h"
 #include "gc/sweep/plan.h"
 
@@ -227,6 +228,42 @@ struct hf_executor_run hf_import_replace_run(const struct hf_import *m, const js
 {
     snprintf(id, HF_GC_ID_SIZE, "import-%.16s", hf_json_text(file, "sha256"));
     return (struct hf_executor_run){.id = id, .reason = "import", .sources.storages = m->places};
+}
+
+static enum hf_status predict_write(struct hf_import *m, const json_t *file, struct hf_error *err)
+{
+    const char *uri = hf_json_text(file, "uri");
+    char path[HF_GC_FILES_PATH_MAX];
+    char id[HF_GC_ID_SIZE];
+    struct hf_gc_files *files;
+    enum there there;
+
+    enum hf_status status = hf_files_by_uri_find(m->places, uri, &files, path, err);
+    if (status != HF_OK || files != hf_files_folder())
+        return status;
+    status = check_file(m, file, &there, err);
+    if (status != HF_OK || there == SAME)
+        return status;
+    const struct hf_executor_run run = hf_import_replace_run(m, file, id);
+    status = there == AS_IN_ARCHIVE
+                 ? hf_executor_check_replace(&run, &(struct hf_executor_file){.uri = uri}, err)
+                 : hf_files_folder_check_create(path, err);
+    return status == HF_OK ? HF_OK
+                           : hf_error_wrap(err, status, "the import could not write %.200s", uri);
+}
+
+enum hf_status hf_import_predict_writes(struct hf_import *m, struct hf_error *err)
+{
+    const json_t *file;
+    size_t i;
+    enum hf_status status = HF_OK;
+
+    json_array_foreach(json_object_get(m->plan, "files"), i, file)
+    {
+        if (status == HF_OK && hf_import_is_file(file))
+            status = predict_write(m, file, err);
+    }
+    return status;
 }
 
 /* Writes one file, unless it is there already. */

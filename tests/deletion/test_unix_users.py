@@ -484,6 +484,22 @@ class Users(Tree):
                 self.run_as(FLINK, "import", *source, *(target[2:] if closed == archive else target), *options, code=8)
             os.chmod(closed, 0o755)
 
+    def test_a_dry_run_predicts_whether_the_import_can_write_its_files(self):
+        rewrite = "--rewrite", f"file:{self.cp1}=file:{self.storage.link}/cp1"
+        for closed, options, code in (("new", ("--storage-dir", "NEW/ha"), 8), ("new", ("--with-files", "--rewrite", f"file:{self.cp1}=file:NEW/cp"), 8),
+                                      (f"cp1/{JOB_A}/chk-1", rewrite, 8), ("cp1", (*rewrite, "--allow-missing-notes"), 8), ("new", rewrite, 0)):
+            self.reset()
+            self.store_job(self.kubernetes, "orders", JOB_A, self.checkpoint(f"{self.cp1}/{JOB_A}", 1))
+            os.mkdir(new := f"{self.storage.root}/new")
+            give(self.storage.root)
+            os.chmod(f"{self.storage.root}/{closed}", 0o555)
+            command = ("import", "--from", "kubernetes", "--kubeconfig", self.sandbox.kubeconfig, "--to", "holdfast", "--cluster-id", "orders", "--yes",
+                       *(option.replace("NEW", new) for option in options))
+            before = entries(self.storage.root)
+            self.assertEqual("could not write" in self.run_as(FLINK, *command, "--dry-run", code=code).output, code != 0)
+            self.assertEqual(entries(self.storage.root), before)
+            self.run_as(FLINK, *command, code=code)
+
     def test_a_move_requires_the_note_that_the_user_may_not_write(self):
         self.store_job(self.kubernetes, "orders", JOB_A, self.checkpoint(f"{self.cp1}/{JOB_A}", 1))
         give(self.storage.root, group=SHARED, directories=0o775)
