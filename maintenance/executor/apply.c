@@ -170,9 +170,8 @@ static enum hf_status delete_file(struct applying *a, const struct hf_gc_plan_en
         return status;
     if (need.kind != HF_NOT_NEEDED)
         return keep_needed(a, &item, &need);
-    /* A bucket confirms the deletion of a missing object, which the CLI would report as freed. */
-    if (item.check == HF_GC_CHECK_NOTHING && !a->head.trash && a->files->ops->flat &&
-        !a->apply->store->guarded)
+    /* A bucket confirms the deletion of a missing object, which would count as freed. */
+    if (item.check == HF_GC_CHECK_NOTHING && !a->head.trash && a->files->ops->flat)
         item.check = HF_GC_CHECK_EXISTS;
     snprintf(item.reason, sizeof item.reason, "%s", entry->reason);
     if (a->head.trash)

@@ -410,7 +410,19 @@ class Bucket(Tests, OnS3, unittest.TestCase):
         self.wait_finished(1)
         self.assertFalse(old.exists())
 
-    def test_two_thousand_files_of_a_discard_take_18_requests(self):
+    def test_objects_that_have_vanished_are_not_counted_as_deleted(self):
+        vanished, own = self.file("shared", size=5000), self.file("shared", size=300)
+        old = self.checkpoint(6, private=[own, vanished]) / "_metadata"
+        self.checkpoint(7)
+        size = own.stat().st_size + old.stat().st_size
+        vanished.unlink()
+        self.begin()
+        self.commit(6, age=3 * HOUR, properties={"type": "CHECKPOINT", "discard_on": ["subsumed"], "state_id": own.name})
+        self.commit(7, age=2 * HOUR)
+        self.wait_finished(1)
+        self.assertEqual((self.totals()["files"], self.totals()["bytes"]), (2, size))
+
+    def test_two_thousand_files_of_a_discard_take_22_requests(self):
         own = [self.file("shared", size=0) for _ in range(2000)]
         old = self.checkpoint(6, private=own) / "_metadata"
         self.checkpoint(7)
@@ -424,7 +436,7 @@ class Bucket(Tests, OnS3, unittest.TestCase):
         self.assertEqual((any(self.has(*own)), old.exists()), (False, False))
         deletes = [request for request in plan.seen if request[0] == "DELETE" or (request[0] == "POST" and "delete" in request[1])]
         self.assertEqual(len([request for request in deletes if ".holdfast" not in request[1]]), 3, deletes)
-        self.assertLessEqual(len(plan.seen), 18, plan.seen)  # including the recheck of roots and pins, and two reads of the state ID
+        self.assertLessEqual(len(plan.seen), 22, plan.seen)  # including the recheck of roots and pins, two reads of the state ID, and the listings for the count
 
     def test_requests_grow_with_the_jobs_of_a_folder_and_not_with_their_square(self):
         """A failover of the cluster has all of its jobs planned, in one pass."""
