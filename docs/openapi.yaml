@@ -2585,6 +2585,15 @@ paths:
                         self_contained: {type: boolean}
                         ended_ms: {type: integer}
                       additionalProperties: true
+                  gaps:
+                    type: array
+                    items:
+                      type: object
+                      required: [from_ms, until_ms]
+                      properties:
+                        from_ms: {type: integer}
+                        until_ms: {type: integer}
+                      additionalProperties: true
                   objects: {type: boolean}
                   yarn: {type: boolean}
                   store_id: {type: string}

@@ -8,6 +8,7 @@
 #include "base/uri.h"
 #include "daemon/gc/borrower_roots.h"
 #include "daemon/gc/origin_roots.h"
+#include "daemon/gc/stored_gaps.h"
 #include "daemon/gc/zookeeper_roots.h"
 #include "gc/formats/ha_files.h"
 #include "maintenance/roots/checkpoint_object.h"
@@ -504,6 +505,7 @@ void hf_catalog_roots(struct hf_keyspace ks, const char *zookeeper_root, struct 
     hf_origin_roots(ks, roots);
     hf_zookeeper_tree_roots(ks, zookeeper_root, roots);
     roots->source_count++;
+    hf_stored_gaps_read(ks, &roots->services.gaps);
     roots->services.knows_yarn = has_yarn_history(ks);
     roots->objects = HF_OBJECTS_LISTED;
 }

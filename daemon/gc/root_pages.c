@@ -65,6 +65,8 @@ static void page_send(struct hf_service *service, struct hf_roots_query *query,
         json_auto_t *about = service->ops->status(service);
         json_object_set(page, "store_id", json_object_get(about, "store_id"));
     }
+    if (from == 0 && roots->services.gaps.count > 0)
+        json_object_set_new(page, "gaps", hf_store_gaps_to_json(&roots->services.gaps));
     if (roots->services.knows_yarn)
         json_object_set_new(page, "yarn", json_true());
     if (end < roots->count)

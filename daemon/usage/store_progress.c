@@ -5,25 +5,38 @@
 #include "base/mutant.h"
 #include "daemon/common/internal_txn.h"
 #include "daemon/gc/root_loader.h"
+#include "daemon/gc/stored_gaps.h"
 #include "store/value.h"
 
 #define KEY "/retention"
 
-/* The time of use is written this often in a retention period, and at least once an hour. */
-enum { WRITES_PER_PERIOD = 20, WRITE_INTERVAL_MAX_MS = 3600 * 1000 };
+/* The time of use is written this often in a retention period, and at least once an hour. A takeover
+ * therefore follows a gap only if that time is clearly older. */
+enum {
+    WRITES_PER_PERIOD = 20,
+    WRITE_INTERVAL_MAX_MS = 3600 * 1000,
+    GAP_MIN_MS = 2 * WRITE_INTERVAL_MAX_MS
+};
 
 static const struct hf_field fields[] = {HF_FIELD(U64, struct hf_store_progress, used_ms),
                                          HF_FIELD(U64, struct hf_store_progress, run),
                                          HF_FIELD(U64, struct hf_store_progress, outdated_ms),
                                          {0}};
 
+/* The stored record, and the signs that it does not have yet. */
+struct finding {
+    struct hf_store_progress progress;
+    const char *cause;       /* why the store may be outdated; NULL: no new sign */
+    struct hf_store_gap gap; /* zeroed: none */
+};
+
 struct update {
     struct hf_internal_txn write;
-    struct hf_store_progress progress;
-    const char *cause;            /* why the store may be outdated; NULL: no new sign */
+    struct finding finding;
     struct hf_question *question; /* may be NULL */
 };
 
+/* 0: the daemon has no retention. */
 static uint64_t shortest_period_ms(const struct hf_config *config)
 {
     const uint64_t jobs = config->retention_jobs;
@@ -32,72 +45,79 @@ static uint64_t shortest_period_ms(const struct hf_config *config)
     return jobs == 0 || (savepoints != 0 && savepoints < jobs) ? savepoints : jobs;
 }
 
-/* Returns why the store may be outdated, or NULL. A store without the key has not had a retention, or
- * only that of an older version, so its age is no sign. */
-static const char *progress_read(struct hf_service *service, uint64_t leads_since_ms,
-                                 struct hf_store_progress *out)
+/* A store without the key is new, or was used only by an older version, so its age is no sign. */
+static struct finding progress_read(struct hf_service *service, uint64_t leads_since_ms)
 {
+    const uint64_t period_ms = shortest_period_ms(service->config);
+    struct finding found = {.cause = NULL};
     struct hf_entry entry;
 
-    *out = (struct hf_store_progress){0};
     if (!hf_key_get(service->ops->pending(service), KEY, &entry))
-        return NULL;
-    if (!hf_value_read(entry.value, fields, out)) {
-        *out = (struct hf_store_progress){0};
-        return "the metadata store's record of the retention has an unknown format";
-    }
-    return leads_since_ms > out->used_ms + shortest_period_ms(service->config) / 2 &&
-                   !HF_MUTANT(retention_trusts_an_unused_store)
-               ? "the metadata store was unused for half a retention period"
-               : NULL;
+        return found;
+    if (!hf_value_read(entry.value, fields, &found.progress))
+        return (struct finding){
+            .cause = "the metadata store's record of the retention has an unknown format",
+            .gap.until_ms = leads_since_ms};
+    const uint64_t used_ms = found.progress.used_ms;
+    if (leads_since_ms > used_ms + GAP_MIN_MS)
+        found.gap = (struct hf_store_gap){used_ms, leads_since_ms};
+    if (period_ms != 0 && leads_since_ms > used_ms + period_ms / 2 &&
+        !HF_MUTANT(retention_trusts_an_unused_store))
+        found.cause = "the metadata store was unused for half a retention period";
+    return found;
 }
 
 static void update_done(struct hf_internal_txn *write, enum hf_status status)
 {
     struct update *update = HF_CONTAINER_OF(write, struct update, write);
 
-    if (status == HF_OK && update->cause != NULL)
-        hf_log_warn("retention.postponed", "cause=%s", hf_log_quote(update->cause).text);
+    if (status == HF_OK && update->finding.cause != NULL)
+        hf_log_warn("retention.postponed", "cause=%s", hf_log_quote(update->finding.cause).text);
     if (update->question != NULL) {
         HF_WIRE(&update->question->reply, status);
-        HF_WIRE(&update->question->reply, update->progress);
+        HF_WIRE(&update->question->reply, update->finding.progress);
         hf_question_reply(update->question);
     }
     hf_free(update);
 }
 
 /* One transaction removes a sign and records it, so a crash cannot lose it. */
-static void update_submit(struct hf_service *service, struct hf_store_progress progress,
-                          const char *cause, struct hf_question *question)
+static void update_submit(struct hf_service *service, struct finding found,
+                          struct hf_question *question)
 {
     struct update *update = hf_calloc(1, sizeof *update);
+    struct hf_store_progress *progress = &found.progress;
 
     if (update == NULL) {
         if (question != NULL)
             hf_question_reply(question);
         return;
     }
-    progress.used_ms = service->ops->wall_ms(service);
-    if (cause != NULL && progress.outdated_ms < progress.used_ms)
-        progress.outdated_ms = progress.used_ms;
-    *update = (struct update){.progress = progress, .cause = cause, .question = question};
+    progress->used_ms = service->ops->wall_ms(service);
+    if (found.cause != NULL && progress->outdated_ms < progress->used_ms)
+        progress->outdated_ms = progress->used_ms;
+    *update = (struct update){.finding = found, .question = question};
     hf_internal_txn_init(&update->write);
-    hf_value_put(&update->write.txn, KEY, fields, &progress, (struct hf_session_id){0});
+    hf_value_put(&update->write.txn, KEY, fields, progress, (struct hf_session_id){0});
+    if (found.gap.until_ms != 0)
+        hf_stored_gaps_put(service->ops->pending(service), found.gap, &update->write.txn);
     hf_internal_txn_submit(&update->write, service, update_done);
 }
 
 void hf_store_progress_tick(struct hf_service *service, uint64_t leads_since_ms)
 {
     const uint64_t share_ms = shortest_period_ms(service->config) / WRITES_PER_PERIOD;
+    const uint64_t interval_ms =
+        share_ms != 0 && share_ms < WRITE_INTERVAL_MAX_MS ? share_ms : WRITE_INTERVAL_MAX_MS;
     const uint64_t now_ms = service->ops->wall_ms(service);
-    struct hf_store_progress progress;
 
-    if (share_ms == 0 || !service->ops->leads(service))
+    if (!service->ops->leads(service))
         return;
-    const char *cause = progress_read(service, leads_since_ms, &progress);
-    if (cause != NULL || now_ms < progress.used_ms || now_ms - progress.used_ms >= share_ms ||
-        now_ms - progress.used_ms >= WRITE_INTERVAL_MAX_MS)
-        update_submit(service, progress, cause, NULL);
+    const struct finding found = progress_read(service, leads_since_ms);
+    /* A short trial leaves the store as it is. */
+    const uint64_t used_ms = found.progress.used_ms != 0 ? found.progress.used_ms : leads_since_ms;
+    if (found.cause != NULL || now_ms < used_ms || now_ms - used_ms >= interval_ms)
+        update_submit(service, found, NULL);
 }
 
 /* The number grows only past a mark that was seen. If it grew with each run, an old copy could overtake
@@ -105,7 +125,6 @@ void hf_store_progress_tick(struct hf_service *service, uint64_t leads_since_ms)
 void hf_store_progress_answer(struct hf_service *service, uint64_t leads_since_ms,
                               struct hf_question *question)
 {
-    struct hf_store_progress progress;
     uint64_t marked_run = 0;
     uint8_t kind;
 
@@ -116,12 +135,14 @@ void hf_store_progress_answer(struct hf_service *service, uint64_t leads_since_m
         hf_question_reply(question);
         return;
     }
-    const char *cause = progress_read(service, leads_since_ms, &progress);
-    if (marked_run > progress.run && !HF_MUTANT(retention_ignores_later_runs))
-        cause = "the checkpoint storage shows a later retention run than the metadata store";
-    if (marked_run >= progress.run)
-        progress.run = marked_run + 1;
-    update_submit(service, progress, cause, question);
+    struct finding found = progress_read(service, leads_since_ms);
+    if (marked_run > found.progress.run && !HF_MUTANT(retention_ignores_later_runs)) {
+        found.cause = "the checkpoint storage shows a later retention run than the metadata store";
+        found.gap = (struct hf_store_gap){0, service->ops->wall_ms(service)};
+    }
+    if (marked_run >= found.progress.run)
+        found.progress.run = marked_run + 1;
+    update_submit(service, found, question);
 }
 
 enum hf_status hf_store_progress_advance(struct hf_slot *slot, uint64_t marked_run,

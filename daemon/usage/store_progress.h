@@ -5,6 +5,7 @@
  *   - A directory has the mark of a retention run that the store does not know (run_marks.h).
  *   - No leader has used the store for half a retention period.
  *
+ * Each daemon, with or without a retention, also records the periods without a leader (stored_gaps.h).
  * docs/internals/storage-format.md has the format of the key /retention. */
 #ifndef HF_DAEMON_USAGE_STORE_PROGRESS_H
 #define HF_DAEMON_USAGE_STORE_PROGRESS_H
@@ -13,7 +14,7 @@
 #include "rpc/service.h"
 
 struct hf_store_progress {
-    /* Wall time at which a leader with a retention last used the store. */
+    /* Wall time at which a leader last used the store. */
     uint64_t used_ms;
     /* The number of the newest run. No mark is higher, unless the store is outdated. */
     uint64_t run;
@@ -32,7 +33,8 @@ HF_MUST_USE enum hf_status hf_store_progress_advance(struct hf_slot *slot, uint6
 /* Replies to HF_ASK_PROGRESS, possibly in a later turn. */
 void hf_store_progress_answer(struct hf_service *service, uint64_t leads_since_ms,
                               struct hf_question *question);
-/* Call it every HF_STORE_PROGRESS_TICK_MS. It writes only if the store's time of use has aged. */
+/* Call it at a takeover, before any roots are listed, and then every HF_STORE_PROGRESS_TICK_MS. It writes
+ * only if the store's time of use has aged. */
 enum { HF_STORE_PROGRESS_TICK_MS = 60 * 1000 };
 void hf_store_progress_tick(struct hf_service *service, uint64_t leads_since_ms);
 

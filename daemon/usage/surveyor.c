@@ -137,6 +137,7 @@ static void surveyor_lead(void *owner)
 
     s->leads = true;
     s->leads_since_ms = s->service->ops->wall_ms(s->service);
+    surveyor_tick(s);
     for (size_t i = 0; i < s->directories.count; i++)
         s->measured[i].task.due_at = due_after(s, FIRST_MS);
 }

@@ -26,6 +26,7 @@ static enum hf_status pages_read(const struct hf_daemon_api *api, struct hf_root
             return hf_error_set(err, HF_FOREIGN, "the response is not a list of roots");
         json_array_foreach(entries, i, entry) hf_roots_add_json(roots, entry);
         hf_services_add_id(&roots->services, HF_SERVICE_HOLDFAST, hf_json_text(page, "store_id"));
+        hf_store_gaps_add_json(&roots->services.gaps, json_object_get(page, "gaps"));
         roots->services.knows_yarn |= json_is_true(json_object_get(page, "yarn"));
         roots->objects =
             json_is_true(json_object_get(page, "objects")) ? HF_OBJECTS_LISTED : HF_OBJECTS_OMITTED;

@@ -11,13 +11,28 @@
 #include <stdlib.h>
 #include <string.h>
 
-static bool is_older(const struct hf_survey *survey, const struct hf_survey_directory *directory,
+static bool is_older(const struct hf_survey *survey, uint64_t written_ms,
                      struct hf_retention_age age)
 {
-    const uint64_t written_ms = directory->last_write_ms;
-
     return age.is_set && written_ms != 0 && written_ms <= survey->now_ms &&
            (survey->now_ms - written_ms >= age.ms || HF_MUTANT(retention_ignores_age));
+}
+
+static void expire_by_age(const struct hf_survey *survey, struct hf_survey_directory *directory,
+                          struct hf_retention_age age)
+{
+    const uint64_t written_ms = directory->last_write_ms;
+    const uint64_t start_ms =
+        hf_store_gaps_age_start(&survey->services.gaps, written_ms, survey->now_ms);
+
+    if (!is_older(survey, written_ms, age))
+        return;
+    directory->is_expired =
+        is_older(survey, start_ms, age) || HF_MUTANT(retention_ignores_store_gaps);
+    if (!directory->is_expired)
+        directory->note =
+            "the daemon's store had no leader at the last write and may lack the job, so the age "
+            "counts from the daemon's next start";
 }
 
 static size_t parent_size(const char *path)
@@ -212,19 +227,19 @@ static enum hf_status expire_old(const struct hf_retention *retention, struct hf
         if (directory->path[0] == '\0' || !hf_gc_plan_can_hold(directory->path))
             continue;
         if (directory->kind == HF_SURVEY_JOB && hf_survey_is_unlisted(directory) &&
-            !has_copy(directory) && !is_older(survey, directory, retention->jobs))
+            !has_copy(directory) && !is_older(survey, directory->last_write_ms, retention->jobs))
             directory->holds |=
                 retention->jobs.is_set ? HF_SURVEY_WITHIN_RETENTION : HF_SURVEY_NO_RETENTION;
         if (has_copy(directory))
             directory->note = "a copy never expires";
         else if (is_flinks_savepoint(directory))
-            directory->is_expired = is_older(
+            expire_by_age(
                 survey, directory,
                 HF_MUTANT(retention_takes_savepoints) ? retention->jobs : retention->savepoints);
         else if (is_ended_job(directory) ||
                  (directory->is_per_deployment &&
                   hf_job_results_is_superseded(&results, HF_BYTES_OF_STRING(directory->path), 0)))
-            directory->is_expired = is_older(survey, directory, retention->jobs);
+            expire_by_age(survey, directory, retention->jobs);
     }
     hf_job_results_release(&results);
     return status == HF_OK ? HF_OK : hf_error_set(err, status, "out of memory");

@@ -174,6 +174,7 @@ void hf_services_append(struct hf_services *services, const struct hf_services *
     }
     add_lines(services->own_tree, more->own_tree);
     hf_kubernetes_scope_append(&services->kubernetes, &more->kubernetes);
+    hf_store_gaps_append(&services->gaps, &more->gaps);
     services->needs_yarn |= more->needs_yarn;
     services->knows_yarn |= more->knows_yarn;
 }

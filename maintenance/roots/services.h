@@ -18,6 +18,7 @@
 #include "base/bytes.h"
 #include "base/error.h"
 #include "maintenance/roots/kubernetes_scope.h"
+#include "maintenance/roots/store_gaps.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -44,6 +45,8 @@ struct hf_services {
      * ZooKeeper, but is no further service. */
     char own_tree[HF_SERVICE_IDENTITY_SIZE];
     struct hf_kubernetes_scope kubernetes;
+    /* Of the daemons that were read. */
+    struct hf_store_gaps gaps;
     /* The run deletes what an application could be about to restore. Only then does YARN count. */
     bool needs_yarn;
     /* A daemon has a ResourceManager, or the history of a cluster on YARN. */

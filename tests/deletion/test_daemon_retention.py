@@ -199,6 +199,78 @@ class DaemonRetention(Retention):
         self.configure({"store": copy})
         self.assert_waits_for_one_period(suspended)
 
+    def prune(self):
+        return self.holdfast("prune", self.uri(self.storage.root), *MONTH, "--savepoints-older-than", "30d", "--holdfast", "--yes")
+
+    def lead_for_an_hour(self):
+        self.clock.advance(wall=HOUR)
+        self.daemon.run_timers(61)
+
+    def restored_backup(self):
+        backup, restored = f"{self.sandbox.work}/backup", f"file://{self.sandbox.work}/restored"
+        self.prepare("backup", backup)
+        self.prepare("restore", backup, "--to", restored)
+        return restored
+
+    def test_prune_gives_the_jobs_that_an_old_store_may_lack_a_full_period(self):
+        """The daemon has no retention. A restart and a further outage neither end nor extend the wait."""
+        for storage, old_store in ({}, self.copy_store), ({"in_bucket": True}, self.copy_store), ({}, self.restored_backup):
+            self.sandbox.reset({}, **storage)
+            earlier, _ = self.ended(self.cp1, days=1)
+            self.lead_for_an_hour()
+            store = old_store()
+            self.clock.advance(wall=HOUR)
+            suspended = self.suspended_job()
+            savepoint = self.savepoint("savepoint-bbbbbb-0123456789ab")
+            self.sandbox.restart_daemon({"store": store})
+            for days in 0, 29:
+                self.clock.advance(wall=days * DAY)
+                self.assertIn("may lack the job", self.prune().output)
+                self.assert_intact(suspended)
+                self.assert_intact(savepoint)
+                self.assert_deleted(earlier)
+                self.sandbox.restart_daemon()
+            self.clock.advance(wall=2 * DAY)
+            self.prune()
+            self.assert_deleted(suspended, savepoint)
+
+    def test_prune_waits_with_the_daemon_if_only_the_storage_shows_an_old_copy(self):
+        copy = self.copy_store()
+        suspended = self.suspended_job()
+        self.clock.advance(wall=40 * DAY)
+        self.configure()
+        self.turn()
+        self.configure({"store": copy})
+        self.turn()
+        self.prune()
+        self.assert_intact(suspended)
+
+    def test_the_daemon_gives_the_jobs_that_a_young_copy_lacks_a_full_period(self):
+        self.clock.advance(wall=40 * DAY)
+        self.configure()
+        self.turn()
+        copy = self.copy_store()
+        self.clock.advance(wall=HOUR)
+        suspended = self.suspended_job()
+        self.clock.advance(wall=10 * DAY)
+        self.configure({"store": copy})
+        self.clock.advance(wall=29 * DAY)
+        self.turn()
+        self.assert_intact(suspended)
+        self.clock.advance(wall=2 * DAY)
+        self.turn()
+        self.assert_deleted(suspended)
+
+    def test_a_start_with_a_clock_that_is_ahead_does_not_stop_prune(self):
+        self.lead_for_an_hour()
+        self.clock.advance(wall=1000 * DAY)
+        self.sandbox.restart_daemon()
+        self.assertEqual(len(self.daemon.get("/v1/roots")["gaps"]), 1)
+        self.clock.advance(wall=-999 * DAY)
+        expired, _ = self.ended(self.cp1)
+        self.prune()
+        self.assert_deleted(expired)
+
     def test_restarts_failovers_and_short_outages_do_not_postpone_the_retention(self):
         self.sandbox.reset({}, replicas=2)
         self.configure()

@@ -1,0 +1,14 @@
+/* daemon/gc/stored_gaps.h: the key /gaps, which has the periods in which the metadata store had no leader.
+ * docs/internals/storage-format.md has its format. */
+#ifndef HF_DAEMON_GC_STORED_GAPS_H
+#define HF_DAEMON_GC_STORED_GAPS_H
+
+#include "maintenance/roots/store_gaps.h"
+#include "store/txn.h"
+
+/* Adds the recorded gaps. A value in an unknown format has none. */
+void hf_stored_gaps_read(struct hf_keyspace ks, struct hf_store_gaps *gaps);
+/* Records one more gap. A failure ends up in hf_txn_status. */
+void hf_stored_gaps_put(struct hf_keyspace ks, struct hf_store_gap gap, struct hf_txn *txn);
+
+#endif
