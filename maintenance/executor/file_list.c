@@ -635,7 +635,7 @@ enum hf_status hf_executor_check_replace(const struct hf_executor_run *run,
     if (status != HF_OK || r.at.files != hf_files_folder())
         return status;
     status = hf_files_folder_check_create(r.saved, err);
-    return status == HF_OK ? hf_files_folder_check_create(r.at.path, err) : status;
+    return status == HF_OK ? hf_files_folder_check_overwrite(r.at.path, err) : status;
 }
 
 enum hf_status hf_executor_revert(const struct hf_executor_run *run,

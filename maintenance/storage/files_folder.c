@@ -550,6 +550,26 @@ enum hf_status hf_files_folder_check_create(const char *path, struct hf_error *e
                                                                  : hf_safe_errno(err, directory);
 }
 
+enum hf_status hf_files_folder_check_overwrite(const char *path, struct hf_error *err)
+{
+    char directory[HF_GC_FILES_PATH_MAX];
+    const uid_t user = geteuid();
+    struct stat parent;
+    struct stat file;
+
+    enum hf_status status = hf_files_folder_check_create(path, err);
+    if (status == HF_OK)
+        status = hf_gc_path(directory, err, "%s%s", path[0] == '/' ? "" : "./", path);
+    if (status != HF_OK)
+        return status;
+    strrchr(directory, '/')[1] = '\0';
+    if (user == 0 || stat(directory, &parent) != 0 || lstat(path, &file) != 0 ||
+        (parent.st_mode & S_ISVTX) == 0 || user == parent.st_uid || user == file.st_uid)
+        return HF_OK;
+    errno = EPERM;
+    return hf_safe_errno(err, path);
+}
+
 static enum hf_status folder_create_from(struct hf_gc_files *files, const char *path,
                                          const struct hf_gc_content *content, struct hf_error *err)
 {

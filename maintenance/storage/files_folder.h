@@ -36,6 +36,9 @@ HF_MUST_USE enum hf_status hf_files_folder_create(const char *path, struct hf_by
 /* Predicts whether the directories and their permissions allow that, and changes nothing. */
 HF_MUST_USE enum hf_status hf_files_folder_check_create(const char *path, struct hf_error *err);
 
+/* The same for a rename over an existing file. */
+HF_MUST_USE enum hf_status hf_files_folder_check_overwrite(const char *path, struct hf_error *err);
+
 /* `create_from` of any storage, with HF_NEW_INHERITS on a mounted file system. */
 HF_MUST_USE enum hf_status hf_files_create_inheriting(struct hf_gc_files *files, const char *path,
                                                       const struct hf_gc_content *content,

@@ -500,6 +500,18 @@ class Users(Tree):
             self.assertEqual(entries(self.storage.root), before)
             self.run_as(FLINK, *command, code=code)
 
+    def test_a_dry_run_predicts_that_the_sticky_bit_protects_the_metadata_of_another_user(self):
+        for owner, code in (OPERATOR, 8), (FLINK, 0):
+            self.reset()
+            self.store_job(self.kubernetes, "orders", JOB_A, checkpoint := self.checkpoint(f"{self.cp1}/{JOB_A}", 1))
+            give(self.storage.root)
+            os.chown(f"{checkpoint}/_metadata", owner, -1)
+            os.chown(checkpoint, 0, 0)
+            os.chmod(checkpoint, 0o1777)
+            for options in ("--dry-run",), ():
+                self.run_as(FLINK, "import", "--from", "kubernetes", "--kubeconfig", self.sandbox.kubeconfig, "--to", "holdfast", "--cluster-id", "orders", "--yes",
+                            "--rewrite", f"file:{self.cp1}=file:{self.storage.link}/cp1", *options, code=code)
+
     def test_a_move_requires_the_note_that_the_user_may_not_write(self):
         self.store_job(self.kubernetes, "orders", JOB_A, self.checkpoint(f"{self.cp1}/{JOB_A}", 1))
         give(self.storage.root, group=SHARED, directories=0o775)
