@@ -16,8 +16,10 @@
 #include "cli/common/output.h"
 #include "cli/common/roots.h"
 #include "cli/common/settings.h"
+#include "maintenance/roots/locations.h"
 
 #include <string.h>
+#include <unistd.h>
 
 /* Only a bucket needs settings and the state folder; a mounted folder works
  * without either. */
@@ -71,6 +73,30 @@ static void on_storage_root(void *arg, const char *uri)
     visiting->visit(visiting->arg, uri, true);
 }
 
+/* A command works with resolved paths, so only its argument shows that the checkpoint directory has a link. */
+static void visit_link(const char *argument, hf_registration_visit visit, void *visit_arg)
+{
+    char directory[HF_GC_FILES_PATH_MAX];
+    char target[HF_GC_FILES_PATH_MAX];
+
+    if (argument == NULL)
+        return;
+    const bool is_relative = argument[0] != '/' && strchr(argument, ':') == NULL;
+    if (is_relative && (getcwd(directory, sizeof directory) == NULL ||
+                        hf_gc_path_in(target, NULL, directory, argument) != HF_OK))
+        return;
+    const char *uri = is_relative ? target : argument;
+    if (!hf_location_spell(HF_BYTES_OF_STRING(uri), directory) || directory[0] != '/')
+        return;
+    size_t job_at = strlen(directory);
+    if (hf_gc_job_is_valid(HF_BYTES_OF_STRING(hf_location_name(directory))))
+        hf_location_parent(directory, directory);
+    else if (hf_gc_path_job(HF_BYTES_OF_STRING(directory), &job_at))
+        directory[job_at - 1] = '\0';
+    if (hf_location_link_target(directory, target))
+        visit(visit_arg, directory, false);
+}
+
 static enum hf_status each_registration(void *arg, const char *job, hf_registration_visit visit,
                                         void *visit_arg, struct hf_error *err)
 {
@@ -78,8 +104,13 @@ static enum hf_status each_registration(void *arg, const char *job, hf_registrat
     const struct hf_daemon_api api = hf_cli_daemon_api(cli);
     json_auto_t *answer = NULL;
 
-    if (job == NULL)
+    if (job == NULL) {
         hf_installation_each_root(cli, on_storage_root, &(struct visiting){visit, visit_arg});
+        visit_link(cli->opt.folder, visit, visit_arg);
+        visit_link(cli->opt.job_folder, visit, visit_arg);
+        for (size_t i = 0; i < cli->arg_count; i++)
+            visit_link(cli->args[i], visit, visit_arg);
+    }
     enum hf_status status =
         hf_cli_daemon_is_source(cli) ? hf_cli_get_all(cli, "/v1/clusters", &answer, err) : HF_OK;
     hf_daemon_registrations_visit(&api, json_object_get(answer, "clusters"), job, visit, visit_arg);

@@ -70,6 +70,8 @@ HF_MUST_USE enum hf_status hf_stored_roots_search(struct hf_stored_roots *stored
 /* Has the next search cover the directories that the notes in a checkpoint directory lead to
  * (borrower_notes.h). A search does this itself for the directory where it starts. */
 void hf_stored_roots_take_notes(struct hf_stored_roots *stored, const char *directory_uri);
+/* Has the next search cover the target of a symbolic link in the directory that the caller reads. */
+void hf_stored_roots_take_link(struct hf_stored_roots *stored, const char *target);
 /* Call before a search. HF_UNAVAILABLE: a note states that a daemon which was not read points to this checkpoint. */
 HF_MUST_USE enum hf_status hf_stored_roots_check_daemons(struct hf_stored_roots *stored,
                                                          const char *checkpoint,

@@ -364,7 +364,7 @@ static size_t default_root_size(const char *near)
 
     snprintf(parent, sizeof parent, "%s", near);
     return go_up(parent) && stat(parent, &above) == 0 && (above.st_mode & S_ISVTX) == 0 &&
-                   (stat(near, &below) != 0 || above.st_dev == below.st_dev)
+                   (lstat(near, &below) != 0 || above.st_dev == below.st_dev)
                ? strlen(parent)
                : strlen(near);
 }
@@ -402,6 +402,14 @@ static void on_registration(void *arg, const char *directory, bool is_on_any_sto
 
     if (is_on_any_storage || json_object_get(stored->known, directory) == NULL)
         json_object_set_new_nocheck(stored->known, directory, json_boolean(is_on_any_storage));
+}
+
+void hf_stored_roots_take_link(struct hf_stored_roots *stored, const char *target)
+{
+    struct stat st;
+
+    if (stat(target, &st) == 0 && S_ISDIR(st.st_mode))
+        on_registration(stored, target, false);
 }
 
 static bool is_same_storage(const char *one, const char *other)
@@ -466,6 +474,19 @@ static enum hf_status add_on_own_authority(struct searching *s, const char *uri,
     return add_known(s, here, false, err);
 }
 
+/* If a checkpoint directory is a symbolic link, HA files can be beside the link too. */
+static enum hf_status add_beside_link(struct searching *s, const char *uri, struct hf_error *err)
+{
+    char path[HF_GC_FILES_PATH_MAX];
+    struct stat st;
+
+    if (!hf_location_spell(HF_BYTES_OF_STRING(uri), path) || path[0] != '/' ||
+        lstat(path, &st) != 0 || !S_ISLNK(st.st_mode))
+        return HF_OK;
+    path[default_root_size(path)] = '\0';
+    return add_known(s, path, false, err);
+}
+
 /* The checkpoint directories on other storages are left to the roots of the HA sources, so that one
  * sweep does not depend on every bucket of a fleet. */
 static enum hf_status add_all_known(struct searching *s, struct hf_error *err)
@@ -479,6 +500,8 @@ static enum hf_status add_all_known(struct searching *s, struct hf_error *err)
     {
         if (status == HF_OK)
             status = add_on_own_authority(s, uri, err);
+        if (status == HF_OK && !hf_uri_is_remote(s->uri))
+            status = add_beside_link(s, uri, err);
         if (status == HF_OK && !HF_MUTANT(stored_skips_known_directories))
             status = add_known(s, uri, json_is_true(value), err);
     }

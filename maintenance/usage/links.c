@@ -42,6 +42,8 @@ static enum hf_status search_outside(struct hf_surveying *s, struct hf_error *er
         hf_location_parent(hf_survey_uri(&s->is, s->is.directories[i], uri), uri);
         hf_stored_roots_take_notes(s->links->stored, uri);
     }
+    for (size_t i = 0; i < s->is.linked_count; i++)
+        hf_stored_roots_take_link(s->links->stored, s->is.linked[i]);
     return hf_stored_roots_search(s->links->stored, s->is.uri, start, err);
 }
 

@@ -890,6 +890,30 @@ class UnexplainedHaFiles(Evidence):
             self.assert_deleted(ended)
             self.check("cluster billing" in result.output, "the cluster is not named")
 
+    def test_a_retention_reads_ha_files_behind_a_symbolic_link_in_its_directory(self):
+        for linked in self.storage.ha_directory, f"{self.storage.ha_directory}/billing":
+            self.reset()
+            self.store_job(self.zookeeper, "billing", JOB_A, stopped := self.checkpoint(f"{self.deep}/{JOB_A}", 1))
+            ended = self.checkpoint(f"{self.deep}/{JOB_B}", 1)
+            os.symlink(linked, f"{self.deep}/ha")
+            self.retain(self.deep, *self.kubernetes.options, "--apply", "--delete")
+            self.assert_intact(stopped)
+            self.assert_deleted(ended)
+
+    def test_ha_files_beside_the_link_to_a_checkpoint_directory_keep_their_job(self):
+        link = f"{self.storage.root}/checkpoints"
+        retention = "gc", "run", "--folder", link, *MONTH, *self.kubernetes.options, "--apply"
+        for command in retention, ("checkpoints", "delete", f"{link}/{JOB_A}/chk-1", "--ended"), ("checkpoints", "delete", f"file://{link}/{JOB_A}/chk-1/", "--ended"):
+            self.reset()
+            ended = self.checkpoint(f"{self.deep}/{JOB_B}", 1, [self.state_file(f"{self.deep}/{JOB_B}/shared")])
+            os.symlink(self.deep, link)
+            self.store_job(self.zookeeper, "billing", JOB_A, self.checkpoint(f"{link}/{JOB_A}", 1))
+            self.clock.advance(wall=40 * DAY)
+            self.attempt(*command, "--delete", user=CRON)
+            self.assert_intact(f"{self.deep}/{JOB_A}/chk-1")
+            if command == retention:
+                self.assert_deleted(os.path.dirname(ended))
+
     def test_a_stopped_job_keeps_its_checkpoint_from_a_deletion_by_name(self):
         self.store_job(self.zookeeper, "billing", JOB_A, stopped := self.checkpoint(f"{self.cp1}/{JOB_A}", 1))
         self.checkpoint(f"{self.cp1}/{JOB_A}", 2)
