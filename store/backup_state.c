@@ -5,6 +5,7 @@
 #include "store/blob.h"
 #include "store/catalog_parts.h"
 #include "store/failsafe.h"
+#include "store/progress_record.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -206,6 +207,24 @@ static bool entry_restore(struct restored *r, const struct hf_entry *entry)
     return hf_keyspace_restore(&r->ks, entry);
 }
 
+/* The first leader then records the time since the backup as a gap. */
+static bool progress_restore(struct restored *r)
+{
+    struct hf_entry entry;
+    hf_auto_buf struct hf_buf value = {0};
+
+    if (r->from->taken_ms == 0 || hf_key_get(r->old, HF_PROGRESS_KEY, &entry))
+        return true;
+    hf_value_encode(&value, hf_progress_fields,
+                    &(struct hf_store_progress){.used_ms = r->from->taken_ms});
+    entry = (struct hf_entry){.key = HF_BYTES_OF_STRING(HF_PROGRESS_KEY),
+                              .value = hf_buf_bytes(&value),
+                              .create_revision = r->from->revision,
+                              .mod_revision = r->from->revision,
+                              .version = 1};
+    return value.failed == HF_OK && hf_keyspace_restore(&r->ks, &entry);
+}
+
 bool hf_restored_state(struct hf_keyspace old, const struct hf_restored_from *from,
                        struct hf_keyspace *out)
 {
@@ -213,6 +232,8 @@ bool hf_restored_state(struct hf_keyspace old, const struct hf_restored_from *fr
     struct hf_keyspace_iter iter;
     struct hf_entry entry;
 
+    if (!progress_restore(&r))
+        return false;
     hf_keyspace_seek(&iter, old, (struct hf_bytes){0});
     while (hf_keyspace_next(&iter, &entry)) {
         if (!entry_restore(&r, &entry)) {

@@ -28,6 +28,8 @@ struct hf_restored_from {
     uint64_t epoch;
     uint64_t revision;   /* so that no fence or watch of that time fits again */
     uint64_t checkpoint; /* at least; so that no folder of a checkpoint is used twice */
+    /* When the backup was taken. It becomes the time of use of a state that has none. 0: unknown. */
+    uint64_t taken_ms;
 };
 /* epoch, revision: the newest in the backup. With a clock that is behind, both still are a large
  * step above the backup's. */

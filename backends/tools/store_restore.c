@@ -404,6 +404,7 @@ enum hf_status hf_store_restore(struct hf_store_restore *restore, struct hf_erro
     hf_random_bytes(r->store_id.bytes, sizeof r->store_id.bytes);
     r->from = hf_restored_from(restore->backup->head.at.epoch, restore->backup->head.revision,
                                hf_clock_wall_ms());
+    r->from.taken_ms = restore->backup->taken_ms;
     enum hf_status status = blob_open(r, err);
     if (status == HF_OK)
         status = expect_empty(r, err);

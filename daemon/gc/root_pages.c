@@ -41,6 +41,16 @@ static json_t *message_json(const char *text)
     return text[0] != '\0' ? json_string(mended) : json_null();
 }
 
+static json_t *gaps_json(const struct hf_store_gaps *gaps)
+{
+    json_t *list = json_array();
+
+    for (const struct hf_store_gap *gap = gaps->at; gap < gaps->at + gaps->count; gap++)
+        json_array_append_new(list, json_pack("{s:I, s:I}", "from_ms", (json_int_t)gap->from_ms,
+                                              "until_ms", (json_int_t)gap->until_ms));
+    return list;
+}
+
 static void page_send(struct hf_service *service, struct hf_roots_query *query,
                       const struct hf_root_list *list, size_t from)
 {
@@ -66,7 +76,7 @@ static void page_send(struct hf_service *service, struct hf_roots_query *query,
         json_object_set(page, "store_id", json_object_get(about, "store_id"));
     }
     if (from == 0 && roots->services.gaps.count > 0)
-        json_object_set_new(page, "gaps", hf_store_gaps_to_json(&roots->services.gaps));
+        json_object_set_new(page, "gaps", gaps_json(&roots->services.gaps));
     if (roots->services.knows_yarn)
         json_object_set_new(page, "yarn", json_true());
     if (end < roots->count)

@@ -3,7 +3,7 @@
 #ifndef HF_DAEMON_GC_STORED_GAPS_H
 #define HF_DAEMON_GC_STORED_GAPS_H
 
-#include "maintenance/roots/store_gaps.h"
+#include "gc/store_gaps.h"
 #include "store/txn.h"
 
 /* Adds the recorded gaps. A value in an unknown format has none. */

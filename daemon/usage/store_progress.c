@@ -6,9 +6,6 @@
 #include "daemon/common/internal_txn.h"
 #include "daemon/gc/root_loader.h"
 #include "daemon/gc/stored_gaps.h"
-#include "store/value.h"
-
-#define KEY "/retention"
 
 /* The time of use is written this often in a retention period, and at least once an hour. A takeover
  * therefore follows a gap only if that time is clearly older. */
@@ -17,11 +14,6 @@ enum {
     WRITE_INTERVAL_MAX_MS = 3600 * 1000,
     GAP_MIN_MS = 2 * WRITE_INTERVAL_MAX_MS
 };
-
-static const struct hf_field fields[] = {HF_FIELD(U64, struct hf_store_progress, used_ms),
-                                         HF_FIELD(U64, struct hf_store_progress, run),
-                                         HF_FIELD(U64, struct hf_store_progress, outdated_ms),
-                                         {0}};
 
 /* The stored record, and the signs that it does not have yet. */
 struct finding {
@@ -52,9 +44,9 @@ static struct finding progress_read(struct hf_service *service, uint64_t leads_s
     struct finding found = {.cause = NULL};
     struct hf_entry entry;
 
-    if (!hf_key_get(service->ops->pending(service), KEY, &entry))
+    if (!hf_key_get(service->ops->pending(service), HF_PROGRESS_KEY, &entry))
         return found;
-    if (!hf_value_read(entry.value, fields, &found.progress))
+    if (!hf_value_read(entry.value, hf_progress_fields, &found.progress))
         return (struct finding){
             .cause = "the metadata store's record of the retention has an unknown format",
             .gap.until_ms = leads_since_ms};
@@ -98,7 +90,8 @@ static void update_submit(struct hf_service *service, struct finding found,
         progress->outdated_ms = progress->used_ms;
     *update = (struct update){.finding = found, .question = question};
     hf_internal_txn_init(&update->write);
-    hf_value_put(&update->write.txn, KEY, fields, progress, (struct hf_session_id){0});
+    hf_value_put(&update->write.txn, HF_PROGRESS_KEY, hf_progress_fields, progress,
+                 (struct hf_session_id){0});
     if (found.gap.until_ms != 0)
         hf_stored_gaps_put(service->ops->pending(service), found.gap, &update->write.txn);
     hf_internal_txn_submit(&update->write, service, update_done);

@@ -5,22 +5,13 @@
  *   - A directory has the mark of a retention run that the store does not know (run_marks.h).
  *   - No leader has used the store for half a retention period.
  *
- * Each daemon, with or without a retention, also records the periods without a leader (stored_gaps.h).
- * docs/internals/storage-format.md has the format of the key /retention. */
+ * Each daemon, with or without a retention, also records the periods without a leader (stored_gaps.h). */
 #ifndef HF_DAEMON_USAGE_STORE_PROGRESS_H
 #define HF_DAEMON_USAGE_STORE_PROGRESS_H
 
 #include "daemon/tasks/runner.h"
 #include "rpc/service.h"
-
-struct hf_store_progress {
-    /* Wall time at which a leader last used the store. */
-    uint64_t used_ms;
-    /* The number of the newest run. No mark is higher, unless the store is outdated. */
-    uint64_t run;
-    /* Wall time at which the store was last found to be possibly outdated; 0: never. */
-    uint64_t outdated_ms;
-};
+#include "store/progress_record.h"
 
 /* In the task process, before each retention run. `marked_run` is the directory's newest mark, or 0.
  * On HF_OK, *out is durable, and out->run is higher than `marked_run`. */

@@ -28,6 +28,7 @@
 #define HF_GC_SWEEP_STORAGE_DIR_H
 
 #include "base/error.h"
+#include "gc/store_gaps.h"
 #include "gc/sweep/plan.h"
 
 /* Limits of the sets below. A call that goes past one answers HF_TOO_LARGE. */
@@ -42,6 +43,8 @@ struct hf_storage_dir_settings {
     uint64_t now_ms;
     /* Longer than HA metadata takes to name a new file, clocks included. */
     uint64_t min_age_ms;
+    /* The age of a file from one of these periods counts from its end. */
+    struct hf_store_gaps gaps;
     /* HA metadata was read at all. False keeps every file. */
     bool looked;
     /* Some HA metadata could not be read, such as that of another namespace, which may have

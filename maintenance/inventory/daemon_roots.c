@@ -6,6 +6,18 @@
 /* The daemon drops a list between two pages if the leader changes or many clients read at once. */
 enum { ATTEMPTS_MAX = 4 };
 
+static void gaps_add(struct hf_store_gaps *gaps, const json_t *list)
+{
+    const json_t *entry;
+    size_t i;
+
+    json_array_foreach(list, i, entry)
+    {
+        hf_store_gaps_add(gaps, (struct hf_store_gap){(uint64_t)hf_json_int(entry, "from_ms"),
+                                                      (uint64_t)hf_json_int(entry, "until_ms")});
+    }
+}
+
 static enum hf_status pages_read(const struct hf_daemon_api *api, struct hf_roots *roots,
                                  struct hf_error *err)
 {
@@ -26,7 +38,7 @@ static enum hf_status pages_read(const struct hf_daemon_api *api, struct hf_root
             return hf_error_set(err, HF_FOREIGN, "the response is not a list of roots");
         json_array_foreach(entries, i, entry) hf_roots_add_json(roots, entry);
         hf_services_add_id(&roots->services, HF_SERVICE_HOLDFAST, hf_json_text(page, "store_id"));
-        hf_store_gaps_add_json(&roots->services.gaps, json_object_get(page, "gaps"));
+        gaps_add(&roots->services.gaps, json_object_get(page, "gaps"));
         roots->services.knows_yarn |= json_is_true(json_object_get(page, "yarn"));
         roots->objects =
             json_is_true(json_object_get(page, "objects")) ? HF_OBJECTS_LISTED : HF_OBJECTS_OMITTED;

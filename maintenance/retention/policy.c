@@ -31,7 +31,7 @@ static void expire_by_age(const struct hf_survey *survey, struct hf_survey_direc
         is_older(survey, start_ms, age) || HF_MUTANT(retention_ignores_store_gaps);
     if (!directory->is_expired)
         directory->note =
-            "the daemon's store had no leader at the last write and may lack the job, so the age "
+            "the metadata store had no leader at the last write and may lack the job, so the age "
             "counts from the daemon's next start";
 }
 

@@ -17,8 +17,8 @@
 
 #include "base/bytes.h"
 #include "base/error.h"
+#include "gc/store_gaps.h"
 #include "maintenance/roots/kubernetes_scope.h"
-#include "maintenance/roots/store_gaps.h"
 
 #include <stdbool.h>
 #include <stddef.h>

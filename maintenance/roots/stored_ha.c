@@ -1,7 +1,8 @@
 /* A file in high-availability.storageDir is explained if a source shows its cluster running with that
  * directory, lists its job in that cluster, or points to the file. Any other file may belong to an HA
  * service that was not named, so it keeps its job, the checkpoint that it points to, and the files
- * of this checkpoint. */
+ * of this checkpoint. An old copy of the daemon's store may lack jobs of a running cluster, so that cluster
+ * does not explain the JARs and objects from a gap (gc/store_gaps.h). */
 #include "maintenance/roots/stored_parts.h"
 
 #include "base/memory.h"
@@ -10,6 +11,7 @@
 #include "base/uri.h"
 #include "gc/formats/ha_files.h"
 #include "gc/sweep/storage_dir.h"
+#include "loop/clock.h"
 #include "maintenance/roots/root_reader.h"
 #include "maintenance/storage/concurrent.h"
 #include "maintenance/storage/confinement.h"
@@ -31,6 +33,8 @@ struct ha_path {
     struct hf_bytes directory;
     /* From the content: its checkpoint references files outside its job's directory. */
     bool borrows;
+    /* Its time is known, and in no gap. */
+    bool is_outside_gaps;
 };
 
 static bool take_job(struct hf_bytes name, const char *prefix, struct ha_path *out)
@@ -170,9 +174,15 @@ void hf_stored_roots_explain_end(struct hf_stored_roots *stored, const char *clu
     explain(stored, "ended", cluster, job);
 }
 
+static bool may_be_from_gap(const struct hf_stored_roots *stored, const struct ha_path *ha)
+{
+    return stored->services.gaps.count > 0 && ha->kind <= OBJECTS && !ha->is_outside_gaps;
+}
+
 static bool is_unexplained(const struct hf_stored_roots *stored, const struct ha_path *ha)
 {
-    return stored->reads_ha && ha->kind != NOT_HA && !is_cluster_explained(stored, "running", ha) &&
+    return stored->reads_ha && ha->kind != NOT_HA &&
+           (may_be_from_gap(stored, ha) || !is_cluster_explained(stored, "running", ha)) &&
            !is_explained(stored, "file", "", ha->name) &&
            (ha->job[0] == '\0' || !is_explained(stored, "job", ha->cluster, ha->job)) &&
            (ha->kind > OBJECTS || !is_explained(stored, "ended", ha->cluster, ha->job));
@@ -475,6 +485,15 @@ static void note_unattributed(struct hf_stored_roots *stored, const struct ha_pa
     }
 }
 
+static bool is_outside_gaps(const struct hf_stored_roots *stored, const char *uri)
+{
+    struct hf_gc_entry entry;
+
+    return hf_files_by_uri_look(stored->options.storages, uri, &entry, NULL) == HF_OK &&
+           hf_store_gaps_age_start(&stored->services.gaps, entry.modified_ms, hf_clock_wall_ms()) ==
+               entry.modified_ms;
+}
+
 static enum hf_status read_file(struct hf_stored_roots *stored, const char *uri, bool is_required)
 {
     struct ha_path ha = parse(uri);
@@ -483,6 +502,9 @@ static enum hf_status read_file(struct hf_stored_roots *stored, const char *uri,
     char owner[HF_GC_JOB_SIZE + 1] = "";
     struct hf_error why = {0};
 
+    if (may_be_from_gap(stored, &ha) && is_unexplained(stored, &ha) &&
+        is_cluster_explained(stored, "running", &ha))
+        ha.is_outside_gaps = is_outside_gaps(stored, uri);
     if (!is_unexplained(stored, &ha))
         return HF_OK;
     why.status = ha.kind != JARS ? read_pointer(stored, uri, &ha, pointer, &why) : HF_OK;

@@ -234,6 +234,37 @@ class DaemonRetention(Retention):
             self.prune()
             self.assert_deleted(suspended, savepoint)
 
+    def test_a_backup_without_a_time_of_use_counts_from_when_it_was_taken(self):
+        store = self.restored_backup()
+        self.clock.advance(wall=HOUR)
+        suspended = self.suspended_job()
+        self.clock.advance(wall=40 * DAY)
+        self.sandbox.restart_daemon({"store": store})
+        self.prune()
+        self.assert_intact(suspended)
+
+    def test_ha_files_from_a_gap_remain_and_keep_their_job_although_the_cluster_runs(self):
+        (earlier, _), (imported, _) = self.ended(self.cp1, JOB_C), self.ended(self.cp1, JOB_B)
+        PluginJob(self, "blue", JOB_A, self.cp2).complete(1)
+        self.jar("blue", f"job_{JOB_A}")
+        leftover = self.jar("blue", f"job_{JOB_C}")
+        self.clock.advance(wall=DAY)
+        self.lead_for_an_hour()
+        copy = self.copy_store()
+        self.clock.advance(wall=HOUR)
+        jar = self.jar("blue", f"job_{JOB_B}")
+        self.clock.advance(wall=40 * DAY)
+        self.sandbox.restart_daemon({"store": copy})
+        self.prune()
+        self.assert_intact(imported)
+        self.assert_exist(jar)
+        self.assert_deleted(earlier, leftover)
+        self.clock.advance(wall=31 * DAY)
+        self.prune()
+        self.assert_deleted(jar)
+        self.prune()
+        self.assert_deleted(imported)
+
     def test_prune_waits_with_the_daemon_if_only_the_storage_shows_an_old_copy(self):
         copy = self.copy_store()
         suspended = self.suspended_job()

@@ -1,6 +1,4 @@
-#include "maintenance/roots/store_gaps.h"
-
-#include "backends/common/json_buf.h"
+#include "gc/store_gaps.h"
 
 /* A gap that ends further in the future was recorded by a wrong clock. */
 enum { SKEW_MAX_MS = 24 * 3600 * 1000 };
@@ -38,28 +36,4 @@ uint64_t hf_store_gaps_age_start(const struct hf_store_gaps *gaps, uint64_t writ
             start_ms = gap->until_ms;
     }
     return start_ms;
-}
-
-json_t *hf_store_gaps_to_json(const struct hf_store_gaps *gaps)
-{
-    json_auto_t *list = json_array();
-
-    for (const struct hf_store_gap *gap = gaps->at; gap < gaps->at + gaps->count; gap++) {
-        if (json_array_append_new(list, json_pack("{s:I, s:I}", "from_ms", (json_int_t)gap->from_ms,
-                                                  "until_ms", (json_int_t)gap->until_ms)) != 0)
-            return NULL;
-    }
-    return json_incref(list);
-}
-
-void hf_store_gaps_add_json(struct hf_store_gaps *gaps, const json_t *list)
-{
-    const json_t *entry;
-    size_t i;
-
-    json_array_foreach(list, i, entry)
-    {
-        hf_store_gaps_add(gaps, (struct hf_store_gap){(uint64_t)hf_json_int(entry, "from_ms"),
-                                                      (uint64_t)hf_json_int(entry, "until_ms")});
-    }
 }

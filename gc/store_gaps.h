@@ -1,10 +1,9 @@
-/* maintenance/roots/store_gaps.h: the periods in which a daemon's metadata store had no leader. An
+/* gc/store_gaps.h: the periods in which a daemon's metadata store had no leader. An
  * outage cannot be told from a start on an old copy of the store, which lacks the jobs of that period.
  * See docs/decisions/0028-retention-is-explicit.md. This module does no I/O. */
-#ifndef HF_MAINTENANCE_ROOTS_STORE_GAPS_H
-#define HF_MAINTENANCE_ROOTS_STORE_GAPS_H
+#ifndef HF_GC_STORE_GAPS_H
+#define HF_GC_STORE_GAPS_H
 
-#include <jansson.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -26,14 +25,9 @@ struct hf_store_gaps {
 void hf_store_gaps_add(struct hf_store_gaps *gaps, struct hf_store_gap gap);
 void hf_store_gaps_append(struct hf_store_gaps *gaps, const struct hf_store_gaps *more);
 
-/* The time from which the age of a job counts: the end of a gap that has its last write, or else that
+/* The time from which the age of a job or file counts: the end of a gap that has its last write, or else that
  * write. */
 uint64_t hf_store_gaps_age_start(const struct hf_store_gaps *gaps, uint64_t written_ms,
                                  uint64_t now_ms);
-
-/* The field `gaps` of GET /v1/roots. NULL: no memory. */
-json_t *hf_store_gaps_to_json(const struct hf_store_gaps *gaps);
-/* Accepts NULL. */
-void hf_store_gaps_add_json(struct hf_store_gaps *gaps, const json_t *list);
 
 #endif
