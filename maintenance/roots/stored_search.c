@@ -500,7 +500,8 @@ static enum hf_status add_all_known(struct searching *s, struct hf_error *err)
     {
         if (status == HF_OK)
             status = add_on_own_authority(s, uri, err);
-        if (status == HF_OK && !hf_uri_is_remote(s->uri))
+        if (status == HF_OK && !hf_uri_is_remote(s->uri) &&
+            !HF_MUTANT(stored_skips_known_directories))
             status = add_beside_link(s, uri, err);
         if (status == HF_OK && !HF_MUTANT(stored_skips_known_directories))
             status = add_known(s, uri, json_is_true(value), err);

@@ -125,7 +125,7 @@ class DaemonRetention(Retention):
             self.clock.advance(wall=29 * DAY)
             report = self.turn()
             self.assert_intact(suspended)
-            self.assertAlmostEqual(report["retention"]["waits_until_ms"] / 1000, self.clock.now() + DAY, delta=HOUR)
+            self.assertAlmostEqual((report["retention"]["waits_until_ms"] or 0) / 1000, self.clock.now() + DAY, delta=HOUR)
             self.clock.advance(wall=2 * DAY)
             self.turn()
             self.assert_deleted(suspended)

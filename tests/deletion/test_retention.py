@@ -467,8 +467,9 @@ class AfterThePlan(Retention):
     def test_an_expired_checkpoint_that_is_not_in_the_plan_keeps_its_files(self):
         _, lent = self.ended(self.cp1)
         checkpoint, _ = self.ended(self.cp2, JOB_B, [lent])
-        os.rename(self.cp2, self.storage.other_mount)
-        self.retain_around(lambda: os.rename(self.storage.other_mount, self.cp2))
+        unsearched = f"{os.path.dirname(self.sandbox.work)}/unsearched"
+        os.rename(self.cp2, unsearched)
+        self.retain_around(lambda: os.rename(unsearched, self.cp2))
         self.assert_intact(checkpoint)
 
     def test_a_retention_respects_the_lock_of_a_checkpoint_directory(self):
