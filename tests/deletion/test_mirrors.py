@@ -463,12 +463,15 @@ class JobsFromMirrors(MirrorScenario):
         self.kubernetes.api.server.before_request = requests.append
         for number in range(1, 9):
             requests.clear()
-            self.clock.advance(wall=1, monotonic=60)
+            self.clock.advance(wall=1)
+            self.daemon.run_timers(60)
             job.complete(number)
-            self.daemon.run_timers(1)
+            self.daemon.run_timers(2, 2)  # less than the time for which the daemon reuses a read
             counts.append(len(requests))
+            self.assertEqual(self.numbers()[-1], number)
             self.assertLessEqual(len(self.points()), 4)
         self.assertEqual(counts[1:], counts[1:2] * 7)
+        self.assertGreater(counts[1], 0)
 
     def test_one_call_cleans_up_all_jobs_with_few_loads_if_the_roots_load_slowly(self):
         loads, server = [], self.kubernetes.api.server
