@@ -3,20 +3,38 @@
 /* A gap that ends further in the future was recorded by a wrong clock. */
 enum { SKEW_MAX_MS = 24 * 3600 * 1000 };
 
+static struct hf_store_gap *first_ended(struct hf_store_gaps *gaps)
+{
+    struct hf_store_gap *first = gaps->at;
+
+    for (struct hf_store_gap *gap = gaps->at; gap < gaps->at + gaps->count; gap++) {
+        if (gap->until_ms < first->until_ms)
+            first = gap;
+    }
+    return first;
+}
+
+static void merge_oldest(struct hf_store_gaps *gaps)
+{
+    struct hf_store_gap *first = first_ended(gaps);
+    const uint64_t from_ms = first->from_ms;
+
+    *first = gaps->at[--gaps->count];
+    struct hf_store_gap *second = first_ended(gaps);
+    if (from_ms < second->from_ms)
+        second->from_ms = from_ms;
+}
+
+/* A gap within another one is added too, because the other one may be that of a wrong clock. */
 void hf_store_gaps_add(struct hf_store_gaps *gaps, struct hf_store_gap gap)
 {
-    size_t first = 0;
-
     for (size_t i = 0; i < gaps->count; i++) {
-        if (gaps->at[i].from_ms <= gap.from_ms && gap.until_ms <= gaps->at[i].until_ms)
+        if (gaps->at[i].from_ms == gap.from_ms && gaps->at[i].until_ms == gap.until_ms)
             return;
-        if (gaps->at[i].until_ms < gaps->at[first].until_ms)
-            first = i;
     }
-    if (gaps->count < HF_STORE_GAPS_MAX)
-        gaps->at[gaps->count++] = gap;
-    else if (gaps->at[first].until_ms <= gap.until_ms)
-        gaps->at[first] = gap;
+    if (gaps->count == HF_STORE_GAPS_MAX)
+        merge_oldest(gaps);
+    gaps->at[gaps->count++] = gap;
 }
 
 void hf_store_gaps_append(struct hf_store_gaps *gaps, const struct hf_store_gaps *more)

@@ -21,7 +21,7 @@ struct hf_store_gaps {
     size_t count;
 };
 
-/* A full list drops the gap that ended first. */
+/* A full list merges its two oldest gaps, which can only delay a deletion. */
 void hf_store_gaps_add(struct hf_store_gaps *gaps, struct hf_store_gap gap);
 void hf_store_gaps_append(struct hf_store_gaps *gaps, const struct hf_store_gaps *more);
 
