@@ -2,6 +2,7 @@
 
 /* A gap that ends further in the future was recorded by a wrong clock. */
 enum { SKEW_MAX_MS = 24 * 3600 * 1000 };
+enum { VALUE_VERSION = 1, PAIR_SIZE = 2 * sizeof(uint64_t) };
 
 static struct hf_store_gap *first_ended(struct hf_store_gaps *gaps)
 {
@@ -41,6 +42,31 @@ void hf_store_gaps_append(struct hf_store_gaps *gaps, const struct hf_store_gaps
 {
     for (size_t i = 0; i < more->count; i++)
         hf_store_gaps_add(gaps, more->at[i]);
+}
+
+void hf_store_gaps_encode(const struct hf_store_gaps *gaps, struct hf_buf *out)
+{
+    hf_buf_append_u8(out, VALUE_VERSION);
+    for (size_t i = 0; i < gaps->count; i++) {
+        hf_buf_append_u64(out, gaps->at[i].from_ms);
+        hf_buf_append_u64(out, gaps->at[i].until_ms);
+    }
+}
+
+bool hf_store_gaps_decode(struct hf_store_gaps *gaps, struct hf_bytes value, uint64_t now_ms)
+{
+    struct hf_reader reader;
+
+    hf_reader_init(&reader, value);
+    if (hf_reader_u8(&reader) != VALUE_VERSION || hf_reader_left(&reader) % PAIR_SIZE != 0) {
+        hf_store_gaps_add(gaps, (struct hf_store_gap){0, now_ms});
+        return false;
+    }
+    while (hf_reader_left(&reader) > 0) {
+        const uint64_t from_ms = hf_reader_u64(&reader);
+        hf_store_gaps_add(gaps, (struct hf_store_gap){from_ms, hf_reader_u64(&reader)});
+    }
+    return true;
 }
 
 uint64_t hf_store_gaps_age_start(const struct hf_store_gaps *gaps, uint64_t written_ms,

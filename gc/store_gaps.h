@@ -4,6 +4,8 @@
 #ifndef HF_GC_STORE_GAPS_H
 #define HF_GC_STORE_GAPS_H
 
+#include "base/bytes.h"
+
 #include <stddef.h>
 #include <stdint.h>
 
@@ -24,6 +26,11 @@ struct hf_store_gaps {
 /* A full list merges its two oldest gaps, which can only delay a deletion. */
 void hf_store_gaps_add(struct hf_store_gaps *gaps, struct hf_store_gap gap);
 void hf_store_gaps_append(struct hf_store_gaps *gaps, const struct hf_store_gaps *more);
+
+/* The value of the key /gaps (docs/internals/storage-format.md). */
+void hf_store_gaps_encode(const struct hf_store_gaps *gaps, struct hf_buf *out);
+/* Adds the gaps of such a value. False: its format is unknown, so all time until `now_ms` was added. */
+bool hf_store_gaps_decode(struct hf_store_gaps *gaps, struct hf_bytes value, uint64_t now_ms);
 
 /* The time from which the age of a job or file counts: the end of a gap that has its last write, or else that
  * write. */

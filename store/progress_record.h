@@ -6,6 +6,8 @@
 #include "store/value.h"
 
 #define HF_PROGRESS_KEY "/retention"
+/* The periods in which that key shows no leader (gc/store_gaps.h). */
+#define HF_GAPS_KEY "/gaps"
 
 struct hf_store_progress {
     /* Wall time at which a leader last used the store. */

@@ -2,7 +2,9 @@
  * when the answer turns out to be an error. */
 #include "znode/storage_format.h"
 
+#include "base/gaps_znode.h"
 #include "base/mutant.h"
+#include "store/progress_record.h"
 
 #include <string.h>
 
@@ -63,8 +65,14 @@ static enum hf_znode_error read_exists(const struct view *view, struct hf_bytes 
 static enum hf_znode_error read_data(const struct view *view, struct hf_bytes path)
 {
     struct hf_znode_node node;
+    struct hf_entry gaps;
     enum hf_znode_error error = find(view, path, HF_ZNODE_MAY_READ, &node);
 
+    if (error != HF_ZNODE_NO_AUTH && hf_bytes_equal(path, HF_BYTES_OF_STRING(HF_GAPS_ZNODE)) &&
+        hf_key_get(view->ks, HF_GAPS_KEY, &gaps)) {
+        node = (struct hf_znode_node){.data = gaps.value, .puts = 1};
+        error = HF_ZNODE_OK;
+    }
     if (error == HF_ZNODE_OK) {
         hf_znode_append_text(view->out, node.data);
         append_stat(view, path, &node);

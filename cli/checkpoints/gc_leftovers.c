@@ -351,6 +351,7 @@ static enum hf_status take_settings(struct hf_cli *cli, struct hf_storage_dir_se
     *s = (struct hf_storage_dir_settings){
         .now_ms = hf_clock_wall_ms(), /* before HA metadata is read */
         .min_age_ms = hf_gc_min_age(cli, 24ull * HOUR),
+        .gap_age_ms = hf_cli_number_or(cli->opt.savepoints_older_than, 0),
         .looked = cli->opt.holdfast || hf_ha_sources_given(cli),
         .sole = cli->opt.sole,
     };

@@ -66,6 +66,21 @@ static void group_print(const struct hf_cli *cli, const struct group *group, FIL
                  d->holds != 0 ? holds_text(cli, d->holds, reasons) : d->note);
 }
 
+static void savepoints_print(const struct hf_survey *survey, FILE *out)
+{
+    const struct hf_survey_directory *first = NULL;
+    size_t count = 0;
+
+    for (size_t i = 0; i < survey->count; i++) {
+        const struct hf_survey_directory *d = survey->directories[i];
+        if (d->kind == HF_SURVEY_SAVEPOINT && d->is_postponed && count++ == 0)
+            first = d;
+    }
+    if (first != NULL)
+        hf_cli_print(out, "%zu savepoint(s) beyond --savepoints-older-than are kept%s: %s.\n",
+                     count, count > 1 ? ", for example" : "", first->note);
+}
+
 void hf_kept_jobs_print(const struct hf_cli *cli, const struct hf_survey *survey, FILE *out)
 {
     struct group groups[2 * HF_SURVEY_HOLDS_END] = {{0}};
@@ -85,4 +100,5 @@ void hf_kept_jobs_print(const struct hf_cli *cli, const struct hf_survey *survey
         if (groups[i].largest != NULL)
             group_print(cli, &groups[i], out);
     }
+    savepoints_print(survey, out);
 }

@@ -6,8 +6,8 @@
 #include "gc/store_gaps.h"
 #include "store/txn.h"
 
-/* Adds the recorded gaps. A value in an unknown format has none. */
-void hf_stored_gaps_read(struct hf_keyspace ks, struct hf_store_gaps *gaps);
+/* Adds the recorded gaps. False: the value has an unknown format, so all time until now was added. */
+bool hf_stored_gaps_read(struct hf_keyspace ks, struct hf_store_gaps *gaps);
 /* Records one more gap. A failure ends up in hf_txn_status. */
 void hf_stored_gaps_put(struct hf_keyspace ks, struct hf_store_gap gap, struct hf_txn *txn);
 

@@ -8,7 +8,7 @@
 #include "daemon/gc/stored_gaps.h"
 
 /* The time of use is written this often in a retention period, and at least once an hour. A takeover
- * therefore follows a gap only if that time is clearly older. */
+ * therefore follows a gap only if that time is clearly older, or if the store was restored since. */
 enum {
     WRITES_PER_PERIOD = 20,
     WRITE_INTERVAL_MAX_MS = 3600 * 1000,
@@ -38,22 +38,27 @@ static uint64_t shortest_period_ms(const struct hf_config *config)
 }
 
 /* A store without the key is new, or was used only by an older version, so its age is no sign. */
-static struct finding progress_read(struct hf_service *service, uint64_t leads_since_ms)
+static struct finding progress_read(struct hf_service *service, struct hf_takeover takeover)
 {
     const uint64_t period_ms = shortest_period_ms(service->config);
     struct finding found = {.cause = NULL};
+    struct hf_store_gaps gaps = {.count = 0};
     struct hf_entry entry;
 
     if (!hf_key_get(service->ops->pending(service), HF_PROGRESS_KEY, &entry))
         return found;
-    if (!hf_value_read(entry.value, hf_progress_fields, &found.progress))
+    if (!hf_value_read(entry.value, hf_progress_fields, &found.progress) ||
+        !hf_stored_gaps_read(service->ops->pending(service), &gaps))
         return (struct finding){
             .cause = "the metadata store's record of the retention has an unknown format",
-            .gap.until_ms = leads_since_ms};
+            .gap.until_ms = takeover.at_ms};
     const uint64_t used_ms = found.progress.used_ms;
-    if (leads_since_ms > used_ms + GAP_MIN_MS)
-        found.gap = (struct hf_store_gap){used_ms, leads_since_ms};
-    if (period_ms != 0 && leads_since_ms > used_ms + period_ms / 2 &&
+    if (service->ops->wall_ms(service) < takeover.at_ms) /* the clock was set back since */
+        return found;
+    const bool is_restored = used_ms < takeover.store_made_ms;
+    if (takeover.at_ms > used_ms + (is_restored ? 0 : GAP_MIN_MS))
+        found.gap = (struct hf_store_gap){used_ms, takeover.at_ms};
+    if (period_ms != 0 && takeover.at_ms > used_ms + period_ms / 2 &&
         !HF_MUTANT(retention_trusts_an_unused_store))
         found.cause = "the metadata store was unused for half a retention period";
     return found;
@@ -97,7 +102,7 @@ static void update_submit(struct hf_service *service, struct finding found,
     hf_internal_txn_submit(&update->write, service, update_done);
 }
 
-void hf_store_progress_tick(struct hf_service *service, uint64_t leads_since_ms)
+void hf_store_progress_tick(struct hf_service *service, struct hf_takeover takeover)
 {
     const uint64_t share_ms = shortest_period_ms(service->config) / WRITES_PER_PERIOD;
     const uint64_t interval_ms =
@@ -106,16 +111,16 @@ void hf_store_progress_tick(struct hf_service *service, uint64_t leads_since_ms)
 
     if (!service->ops->leads(service))
         return;
-    const struct finding found = progress_read(service, leads_since_ms);
-    /* A short trial leaves the store as it is. */
-    const uint64_t used_ms = found.progress.used_ms != 0 ? found.progress.used_ms : leads_since_ms;
-    if (found.cause != NULL || now_ms < used_ms || now_ms - used_ms >= interval_ms)
+    const struct finding found = progress_read(service, takeover);
+    const uint64_t used_ms = found.progress.used_ms;
+    if (found.cause != NULL || found.gap.until_ms != 0 || now_ms < used_ms ||
+        now_ms - used_ms >= interval_ms)
         update_submit(service, found, NULL);
 }
 
 /* The number grows only past a mark that was seen. If it grew with each run, an old copy could overtake
  * the marks of a storage that is not mounted yet. */
-void hf_store_progress_answer(struct hf_service *service, uint64_t leads_since_ms,
+void hf_store_progress_answer(struct hf_service *service, struct hf_takeover takeover,
                               struct hf_question *question)
 {
     uint64_t marked_run = 0;
@@ -128,7 +133,7 @@ void hf_store_progress_answer(struct hf_service *service, uint64_t leads_since_m
         hf_question_reply(question);
         return;
     }
-    struct finding found = progress_read(service, leads_since_ms);
+    struct finding found = progress_read(service, takeover);
     if (marked_run > found.progress.run && !HF_MUTANT(retention_ignores_later_runs)) {
         found.cause = "the checkpoint storage shows a later retention run than the metadata store";
         found.gap = (struct hf_store_gap){0, service->ops->wall_ms(service)};

@@ -19,14 +19,19 @@ HF_MUST_USE enum hf_status hf_store_progress_advance(struct hf_slot *slot, uint6
                                                      struct hf_store_progress *out,
                                                      struct hf_error *err);
 
-/* In the leading replica. `leads_since_ms` is the wall time of its takeover. */
+/* The rest is called in the leading replica. These are wall times. */
+struct hf_takeover {
+    uint64_t at_ms;
+    /* When the store was created or restored. */
+    uint64_t store_made_ms;
+};
 
 /* Replies to HF_ASK_PROGRESS, possibly in a later turn. */
-void hf_store_progress_answer(struct hf_service *service, uint64_t leads_since_ms,
+void hf_store_progress_answer(struct hf_service *service, struct hf_takeover takeover,
                               struct hf_question *question);
 /* Call it at a takeover, before any roots are listed, and then every HF_STORE_PROGRESS_TICK_MS. It writes
- * only if the store's time of use has aged. */
+ * only if the store's time of use is missing or has aged. */
 enum { HF_STORE_PROGRESS_TICK_MS = 60 * 1000 };
-void hf_store_progress_tick(struct hf_service *service, uint64_t leads_since_ms);
+void hf_store_progress_tick(struct hf_service *service, struct hf_takeover takeover);
 
 #endif

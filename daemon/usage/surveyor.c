@@ -60,7 +60,7 @@ static bool survey_answer(void *owner, struct hf_question *question)
     if (kind == HF_ASK_KNOWN_JOBS)
         hf_known_jobs_answer(s->loop, s->service, question);
     if (kind == HF_ASK_PROGRESS)
-        hf_store_progress_answer(s->service, s->leads_since_ms, question);
+        hf_store_progress_answer(s->service, s->takeover, question);
     if (kind != HF_ASK_PAUSE)
         return kind == HF_ASK_KNOWN_JOBS || kind == HF_ASK_PROGRESS;
     HF_WIRE(&asked, pauses);
@@ -128,7 +128,7 @@ static void surveyor_tick(void *owner)
 {
     struct hf_surveyor *s = owner;
 
-    hf_store_progress_tick(s->service, s->leads_since_ms);
+    hf_store_progress_tick(s->service, s->takeover);
 }
 
 static void surveyor_lead(void *owner)
@@ -136,7 +136,7 @@ static void surveyor_lead(void *owner)
     struct hf_surveyor *s = owner;
 
     s->leads = true;
-    s->leads_since_ms = s->service->ops->wall_ms(s->service);
+    s->takeover = (struct hf_takeover){s->service->ops->wall_ms(s->service), *s->store_made_ms};
     surveyor_tick(s);
     for (size_t i = 0; i < s->directories.count; i++)
         s->measured[i].task.due_at = due_after(s, FIRST_MS);

@@ -2,6 +2,7 @@
 #ifndef HF_DAEMON_USAGE_SURVEYOR_PARTS_H
 #define HF_DAEMON_USAGE_SURVEYOR_PARTS_H
 
+#include "daemon/usage/store_progress.h"
 #include "daemon/usage/survey_task.h"
 #include "daemon/usage/surveyor.h"
 
@@ -24,7 +25,7 @@ struct hf_surveyor {
     struct hf_measured measured[HF_USAGE_DIRECTORIES_MAX];
     uv_loop_t *loop;
     bool leads;
-    uint64_t leads_since_ms; /* wall */
+    struct hf_takeover takeover;
     const struct hf_id *store_id;
     const uint64_t *store_made_ms;
     /* Moved to the trash since the process started. */

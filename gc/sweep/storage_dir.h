@@ -45,6 +45,8 @@ struct hf_storage_dir_settings {
     uint64_t min_age_ms;
     /* The age of a file from one of these periods counts from its end. */
     struct hf_store_gaps gaps;
+    /* Such a file must also have this age, because it keeps the snapshots that its job may need. */
+    uint64_t gap_age_ms;
     /* HA metadata was read at all. False keeps every file. */
     bool looked;
     /* Some HA metadata could not be read, such as that of another namespace, which may have

@@ -18,6 +18,7 @@
 #include "backends/common/json_buf.h"
 #include "backends/kubernetes/kubernetes_files.h"
 #include "backends/kubernetes/kubernetes_names.h"
+#include "base/gaps_znode.h"
 #include "base/memory.h"
 #include "base/mutant.h"
 #include "base/uri.h"
@@ -643,6 +644,21 @@ static void identify_zookeeper(const struct hf_orphans *o, bool asks,
         hf_services_add_zookeeper_members(&roots->services, node.data);
 }
 
+/* The address may be that of a daemon in server mode. With its API, the roots have the gaps. */
+static void add_gaps(const struct hf_orphans *o, struct hf_roots *roots)
+{
+    struct hf_zk_node node;
+    struct hf_error err = {0};
+
+    if (o->settings.zookeeper->remote != NULL || roots->incomplete.status != HF_OK)
+        return;
+    const enum hf_status status = hf_zk_client_read(o->zk, HF_GAPS_ZNODE, &node, &err);
+    if (status == HF_OK)
+        hf_store_gaps_decode(&roots->services.gaps, node.data, hf_clock_wall_ms());
+    else if (status != HF_NOT_FOUND)
+        hf_roots_fail(roots, status, "%s", err.text);
+}
+
 void hf_orphans_add_roots(struct hf_orphans *o, enum hf_orphans_roots which, struct hf_roots *roots)
 {
     struct hf_observation seen = {0};
@@ -681,8 +697,10 @@ void hf_orphans_add_roots(struct hf_orphans *o, enum hf_orphans_roots which, str
         hf_roots_not_checked(roots, "ZooKeeper (the root %.200s does not exist)",
                              hf_orphans_zookeeper_root(&o->settings));
     hf_observation_add_roots(&seen, roots);
-    if (o->zk != NULL)
+    if (o->zk != NULL) {
         identify_zookeeper(o, status == HF_OK, &seen, roots);
+        add_gaps(o, roots);
+    }
     hf_observation_release(&seen);
     if (is_narrow && !widens)
         hf_roots_not_checked(roots, "Kubernetes namespaces other than %s", o->settings.namespace_);

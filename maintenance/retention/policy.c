@@ -18,21 +18,34 @@ static bool is_older(const struct hf_survey *survey, uint64_t written_ms,
            (survey->now_ms - written_ms >= age.ms || HF_MUTANT(retention_ignores_age));
 }
 
+static bool is_older_after_gaps(const struct hf_survey *survey, uint64_t written_ms,
+                                struct hf_retention_age age)
+{
+    const uint64_t start_ms =
+        hf_store_gaps_age_start(&survey->services.gaps, written_ms, survey->now_ms);
+
+    return is_older(survey, start_ms, age) || HF_MUTANT(retention_ignores_store_gaps);
+}
+
 static void expire_by_age(const struct hf_survey *survey, struct hf_survey_directory *directory,
                           struct hf_retention_age age)
 {
     const uint64_t written_ms = directory->last_write_ms;
-    const uint64_t start_ms =
-        hf_store_gaps_age_start(&survey->services.gaps, written_ms, survey->now_ms);
 
     if (!is_older(survey, written_ms, age))
         return;
-    directory->is_expired =
-        is_older(survey, start_ms, age) || HF_MUTANT(retention_ignores_store_gaps);
-    if (!directory->is_expired)
+    if (!is_older_after_gaps(survey, written_ms, age))
         directory->note =
             "the metadata store had no leader at the last write and may lack the job, so the age "
             "counts from the daemon's next start";
+    else if (written_ms <= survey->lost_submission_ms &&
+             !is_older_after_gaps(survey, survey->lost_submission_ms, age))
+        directory->note =
+            "it may be the restore path of a job that was submitted while the metadata store had "
+            "no leader, so the age counts from the daemon's next start";
+    else
+        directory->is_expired = true;
+    directory->is_postponed = !directory->is_expired;
 }
 
 static size_t parent_size(const char *path)

@@ -2,7 +2,7 @@
  * directory, lists its job in that cluster, or points to the file. Any other file may belong to an HA
  * service that was not named, so it keeps its job, the checkpoint that it points to, and the files
  * of this checkpoint. An old copy of the daemon's store may lack jobs of a running cluster, so that cluster
- * does not explain the JARs and objects from a gap (gc/store_gaps.h). */
+ * does not explain the files from a gap (gc/store_gaps.h). */
 #include "maintenance/roots/stored_parts.h"
 
 #include "base/memory.h"
@@ -176,7 +176,7 @@ void hf_stored_roots_explain_end(struct hf_stored_roots *stored, const char *clu
 
 static bool may_be_from_gap(const struct hf_stored_roots *stored, const struct ha_path *ha)
 {
-    return stored->services.gaps.count > 0 && ha->kind <= OBJECTS && !ha->is_outside_gaps;
+    return stored->services.gaps.count > 0 && !ha->is_outside_gaps;
 }
 
 static bool is_unexplained(const struct hf_stored_roots *stored, const struct ha_path *ha)
@@ -485,13 +485,28 @@ static void note_unattributed(struct hf_stored_roots *stored, const struct ha_pa
     }
 }
 
-static bool is_outside_gaps(const struct hf_stored_roots *stored, const char *uri)
+/* The time of a file that was written in a gap, or else 0. An unknown time counts as in the latest gap. */
+static uint64_t time_in_gap(const struct hf_stored_roots *stored, const char *uri)
 {
+    const struct hf_store_gaps *gaps = &stored->services.gaps;
     struct hf_gc_entry entry;
+    const enum hf_status status = hf_files_by_uri_look(stored->options.storages, uri, &entry, NULL);
+    const bool is_known = status == HF_OK && entry.modified_ms != 0;
+    uint64_t latest_ms = 0;
 
-    return hf_files_by_uri_look(stored->options.storages, uri, &entry, NULL) == HF_OK &&
-           hf_store_gaps_age_start(&stored->services.gaps, entry.modified_ms, hf_clock_wall_ms()) ==
-               entry.modified_ms;
+    for (size_t i = 0; i < gaps->count && status != HF_NOT_FOUND; i++) {
+        const uint64_t ms = is_known ? entry.modified_ms : gaps->at[i].until_ms - 1;
+        if (ms > latest_ms && hf_store_gaps_age_start(gaps, ms, hf_clock_wall_ms()) > ms)
+            latest_ms = ms;
+    }
+    return latest_ms;
+}
+
+/* False: no memory. */
+static bool note_submission(struct hf_stored_roots *stored, const char *job, uint64_t written_ms)
+{
+    return (uint64_t)json_integer_value(json_object_get(stored->submitted, job)) >= written_ms ||
+           json_object_set_new(stored->submitted, job, json_integer((json_int_t)written_ms)) == 0;
 }
 
 static enum hf_status read_file(struct hf_stored_roots *stored, const char *uri, bool is_required)
@@ -503,8 +518,12 @@ static enum hf_status read_file(struct hf_stored_roots *stored, const char *uri,
     struct hf_error why = {0};
 
     if (may_be_from_gap(stored, &ha) && is_unexplained(stored, &ha) &&
-        is_cluster_explained(stored, "running", &ha))
-        ha.is_outside_gaps = is_outside_gaps(stored, uri);
+        (ha.kind == JARS || is_cluster_explained(stored, "running", &ha))) {
+        const uint64_t written_ms = time_in_gap(stored, uri);
+        ha.is_outside_gaps = written_ms == 0;
+        if (ha.kind == JARS && !note_submission(stored, ha.job, written_ms))
+            return HF_NO_MEMORY;
+    }
     if (!is_unexplained(stored, &ha))
         return HF_OK;
     why.status = ha.kind != JARS ? read_pointer(stored, uri, &ha, pointer, &why) : HF_OK;

@@ -41,6 +41,8 @@ struct hf_stored_roots {
     json_t *unexplained;
     /* The same without the checkpoint objects. */
     json_t *unexplained_by_flink;
+    /* See hf_stored_roots_submitted_in_gaps. */
+    json_t *submitted;
     /* The cluster, by the URI of each checkpoint that an unexplained file points to. */
     json_t *pointed;
     /* Those of them that are a restore path, or a checkpoint of another job than the directory's. */

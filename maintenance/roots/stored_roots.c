@@ -37,6 +37,7 @@ struct hf_stored_roots *hf_stored_roots_new(const struct hf_stored_options *opti
     stored->known = json_object();
     stored->unexplained = json_object();
     stored->unexplained_by_flink = json_object();
+    stored->submitted = json_object();
     stored->pointed = json_object();
     stored->borrowed = json_object();
     stored->restored = json_object();
@@ -47,7 +48,7 @@ struct hf_stored_roots *hf_stored_roots_new(const struct hf_stored_options *opti
         stored->sums != NULL && stored->known != NULL && stored->unexplained != NULL &&
         stored->unexplained_by_flink != NULL && stored->pointed != NULL &&
         stored->borrowed != NULL && stored->restored != NULL && stored->retained != NULL &&
-        stored->retainers != NULL && stored->corrupt != NULL)
+        stored->retainers != NULL && stored->corrupt != NULL && stored->submitted != NULL)
         return stored;
     hf_stored_roots_free(stored);
     return NULL;
@@ -73,6 +74,7 @@ void hf_stored_roots_forget(struct hf_stored_roots *stored)
     json_object_clear(stored->unreached);
     json_object_clear(stored->unexplained);
     json_object_clear(stored->unexplained_by_flink);
+    json_object_clear(stored->submitted);
     json_object_clear(stored->pointed);
     json_object_clear(stored->borrowed);
     json_object_clear(stored->restored);
@@ -96,6 +98,7 @@ void hf_stored_roots_free(struct hf_stored_roots *stored)
     json_decref(stored->known);
     json_decref(stored->unexplained);
     json_decref(stored->unexplained_by_flink);
+    json_decref(stored->submitted);
     json_decref(stored->pointed);
     json_decref(stored->borrowed);
     json_decref(stored->restored);
@@ -470,6 +473,11 @@ const char *hf_stored_roots_unexplained(const struct hf_stored_roots *stored, co
 
     return HF_MUTANT(stored_ignores_ha_files) ? NULL
                                               : json_string_value(json_object_get(jobs, job));
+}
+
+json_t *hf_stored_roots_submitted_in_gaps(const struct hf_stored_roots *stored)
+{
+    return stored->submitted;
 }
 
 const char *hf_stored_roots_unfollowed(const struct hf_stored_roots *stored, const char *job)

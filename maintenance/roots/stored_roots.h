@@ -133,6 +133,8 @@ struct hf_need hf_stored_roots_find(struct hf_stored_roots *stored, const char *
  * Without `counts_objects`, the plugin's checkpoint objects alone are no evidence. */
 const char *hf_stored_roots_unexplained(const struct hf_stored_roots *stored, const char *job,
                                         bool counts_objects);
+/* {job ID: time of its newest JAR} of the unexplained JARs from a gap (gc/store_gaps.h). It is borrowed. */
+json_t *hf_stored_roots_submitted_in_gaps(const struct hf_stored_roots *stored);
 /* The ID of such a cluster whose HA files point to this checkpoint's directory. NULL: none. */
 const char *hf_stored_roots_pointer(const struct hf_stored_roots *stored, const char *checkpoint);
 /* Searches around the job's directory, even if another job's directory may not be read. HF_CONFLICT: such

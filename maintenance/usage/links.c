@@ -93,6 +93,34 @@ static enum hf_status read_ha(struct hf_surveying *s, bool is_required, struct h
     return hf_concurrent_each(s->is.count, read_ha_directory, s, err);
 }
 
+/* Several clusters can have the ID of all zeros, so its directory may be that of another job. */
+static bool has_checkpoint_since(const struct hf_surveying *s, const char *job, uint64_t since_ms)
+{
+    for (size_t i = 0; i < s->job_count && job[strspn(job, "0")] != '\0'; i++) {
+        const struct hf_survey_directory *d = &s->jobs[i]->is;
+        if (strcmp(d->job, job) == 0 && d->newest != NULL && d->newest->written_ms >= since_ms &&
+            d->state != HF_SURVEY_RUNNING && d->state != HF_SURVEY_SUSPENDED)
+            return true;
+    }
+    return false;
+}
+
+static uint64_t lost_submission_ms(const struct hf_surveying *s)
+{
+    json_t *submitted = hf_stored_roots_submitted_in_gaps(s->links->stored);
+    uint64_t latest_ms = 0;
+    const char *job;
+    json_t *time;
+
+    json_object_foreach(submitted, job, time)
+    {
+        const uint64_t ms = (uint64_t)json_integer_value(time);
+        if (ms > latest_ms && !has_checkpoint_since(s, job, ms))
+            latest_ms = ms;
+    }
+    return latest_ms;
+}
+
 /* A job has not ended while HA files that no source explains reference it. */
 static enum hf_status keep_unexplained(struct hf_surveying *s, struct hf_error *err)
 {
@@ -111,6 +139,7 @@ static enum hf_status keep_unexplained(struct hf_surveying *s, struct hf_error *
         status = search_outside(s, err);
     if (status == HF_OK && hf_stored_roots_unread(stored) != NULL)
         hf_surveying_skip(s, hf_stored_roots_unread(stored), true);
+    s->is.lost_submission_ms = lost_submission_ms(s);
     for (size_t i = 0; status == HF_OK && i < s->job_count; i++) {
         struct hf_survey_directory *d = &s->jobs[i]->is;
         const char *cluster = hf_stored_roots_unexplained(stored, d->job, true);

@@ -140,6 +140,8 @@ struct hf_survey_directory {
      * writes to the directory or may have claimed a checkpoint there, or if any file of a savepoint
      * may be needed. */
     bool is_expired;
+    /* Set by `expire`, with a note: it is old enough, but waits because of a gap (gc/store_gaps.h). */
+    bool is_postponed;
     /* Set by `expire` if it knows that the job completed no checkpoint after `newest`. */
     bool has_last_checkpoint;
 
@@ -191,6 +193,9 @@ struct hf_survey {
     struct hf_services services;
     /* The first cluster whose HA files have kept a job from counting as ended; "": none. */
     const char *unexplained;
+    /* When the last job was submitted that only its JARs from a gap show (gc/store_gaps.h), and that has no
+     * checkpoint since. Any earlier snapshot may be its restore path. 0: there is no such job. */
+    uint64_t lost_submission_ms;
     /* The failure of `check_sources`, which has kept jobs from counting as ended. */
     struct hf_error unread_source;
     /* Why a job that counts as suspended may have ended. It is only reported. */

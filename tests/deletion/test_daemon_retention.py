@@ -6,9 +6,11 @@ import shutil
 import signal
 import subprocess
 
-from tests.deletion.clock import DAY, HOUR
+from tests.deletion import flink_format
+from tests.deletion.clock import DAY, HOUR, MINUTE
 from tests.deletion.programs import HOLDFASTD, TIMEOUT_S
-from tests.deletion.scenario import JOB_A, JOB_B, PluginJob
+from tests.deletion.sandbox import CRON
+from tests.deletion.scenario import FIXED_ID, JOB_A, JOB_B, PluginJob
 from tests.deletion.storage import read
 from tests.deletion.test_retention import JOB_C, MONTH, Retention
 from tests.lib import messages
@@ -17,6 +19,9 @@ from tests.lib.failure import require, wait_until
 
 class DaemonRetention(Retention):
     def configure(self, more=None, directory=None):
+        """The time that has passed under a daemon without a retention is no outage."""
+        if "usage.interval" not in self.daemon.settings:
+            self.daemon.run_timers(61)
         self.sandbox.restart_daemon({
             "gc.policy": "clean", "gc.interval": "30d", "usage.interval": "1min", "retention.directories": self.uri(directory or self.storage.root),
             "retention.ha-services": "holdfast", "retention.older-than": "30d", **(more or {})})
@@ -159,7 +164,7 @@ class DaemonRetention(Retention):
         self.assertIn(b"retention.postponed", read(self.daemon.log))
 
     def test_an_old_copy_of_the_store_waits_for_one_retention_period(self):
-        """The copy is older than the retention's settings, so only the storage shows that it is outdated."""
+        """The copy is older than the retention's settings."""
         for storage in ({}, {"in_bucket": True}, {"in_hdfs": True}):
             self.sandbox.reset({}, **storage)
             copy = self.copy_store()
@@ -199,8 +204,8 @@ class DaemonRetention(Retention):
         self.configure({"store": copy})
         self.assert_waits_for_one_period(suspended)
 
-    def prune(self):
-        return self.holdfast("prune", self.uri(self.storage.root), *MONTH, "--savepoints-older-than", "30d", "--holdfast", "--yes")
+    def prune(self, directory=""):
+        return self.holdfast("prune", self.uri(self.storage.root + directory), *MONTH, "--savepoints-older-than", "30d", "--holdfast", "--yes")
 
     def lead_for_an_hour(self):
         self.clock.advance(wall=HOUR)
@@ -234,7 +239,113 @@ class DaemonRetention(Retention):
             self.prune()
             self.assert_deleted(suspended, savepoint)
 
-    def test_a_backup_without_a_time_of_use_counts_from_when_it_was_taken(self):
+    def test_a_copy_from_the_first_minute_of_a_store_shows_its_gap(self):
+        for replicas in 1, 2:
+            self.sandbox.reset({}, replicas=replicas)
+            copy = self.copy_store()
+            self.clock.advance(wall=MINUTE)
+            suspended = self.suspended_job()
+            self.clock.advance(wall=40 * DAY)
+            self.sandbox.restart_daemon({"store": copy})
+            self.assertIn("may lack the job", self.prune().output)
+            self.assert_intact(suspended)
+
+    def test_the_zookeeper_port_reports_the_gaps(self):
+        self.sandbox.reset({}, door=True)
+        earlier, _ = self.ended(self.cp1, days=1)
+        self.store_job(self.zookeeper, "green", JOB_C, self.ended(self.cp2, JOB_C, days=0)[0])
+        self.lead_for_an_hour()
+        copy = self.copy_store()
+        self.clock.advance(wall=HOUR)
+        suspended, _ = self.ended(self.cp1, JOB_B)
+        self.sandbox.restart_daemon({"store": copy})
+        command = "prune", self.uri(self.storage.root), *MONTH, "--zookeeper", self.sandbox.quorum(True), "--yes"
+        self.assertIn("may lack the job", self.attempt(*command, user=CRON).output)
+        self.assert_intact(suspended)
+        self.assert_deleted(earlier)
+        self.clock.advance(wall=31 * DAY)
+        self.attempt(*command, user=CRON)
+        self.assert_deleted(suspended)
+
+    def start_gap(self, **storage):
+        """Returns an old checkpoint, an old savepoint, and a copy of the store whose gap has just begun."""
+        self.sandbox.reset({}, **storage)
+        checkpoint, _ = self.ended(self.cp1, days=0)
+        savepoint = self.savepoint("savepoint-aaaaaa-0123456789ab")
+        PluginJob(self, "blue", JOB_C, self.cp2).complete(1)
+        self.jar("blue", f"job_{JOB_C}")
+        self.lead_for_an_hour()
+        copy = self.copy_store()
+        self.clock.advance(wall=HOUR)
+        return checkpoint, savepoint, copy
+
+    def end_gap(self, copy):
+        self.clock.advance(wall=DAY)
+        self.sandbox.restart_daemon({"store": copy})
+
+    def test_a_job_from_a_gap_without_a_checkpoint_keeps_each_snapshot_that_may_be_its_restore_path(self):
+        """The copy shows cluster blue running, and lacks cluster green."""
+        for storage, cluster, directory in ({}, "blue", ""), ({"in_bucket": True}, "green", ""), ({"in_hdfs": True}, "green", ""), ({}, "green", "/savepoints"):
+            checkpoint, savepoint, copy = self.start_gap(**storage)
+            self.jar(cluster, f"job_{JOB_B}")
+            self.end_gap(copy)
+            for days in 0, 29:
+                self.clock.advance(wall=days * DAY)
+                self.assertIn("may be the restore path", self.prune(directory).output)
+                self.assert_intact(checkpoint)
+                self.assert_intact(savepoint)
+            self.clock.advance(wall=2 * DAY)
+            self.prune()
+            self.assert_deleted(checkpoint, savepoint)
+
+    def test_a_restored_backup_has_a_gap_however_recent_it_is(self):
+        savepoint = self.savepoint("savepoint-aaaaaa-0123456789ab")
+        self.lead_for_an_hour()
+        self.sandbox.restart_daemon()
+        self.assertNotIn("gaps", self.daemon.get("/v1/roots"))
+        backup, restored = f"{self.sandbox.work}/backup", f"file://{self.sandbox.work}/restored"
+        self.prepare("backup", backup)
+        self.clock.advance(wall=MINUTE)
+        self.jar("blue", f"job_{JOB_B}")
+        self.clock.advance(wall=MINUTE)
+        self.prepare("restore", backup, "--to", restored)
+        self.sandbox.restart_daemon({"store": restored})
+        self.sandbox.restart_daemon()
+        self.assertEqual(len(self.daemon.get("/v1/roots")["gaps"]), 1)
+        self.prune()
+        self.assert_intact(savepoint)
+
+    def test_the_jars_from_a_gap_remain_for_the_retention_of_savepoints(self):
+        _, savepoint, copy = self.start_gap()
+        jar = self.jar("blue", f"job_{JOB_B}")
+        self.end_gap(copy)
+        for days in 3, 26:
+            self.clock.advance(wall=days * DAY)
+            self.prepare("prune", self.uri(self.storage.root), "--older-than", "1d", "--savepoints-older-than", "30d", "--holdfast", "--yes")
+            self.assert_exist(jar)
+            self.assert_intact(savepoint)
+
+    def test_a_job_from_a_gap_with_its_own_checkpoint_delays_no_other_snapshot(self):
+        """The checkpoint of a fixed job ID may be that of another cluster."""
+        for job in JOB_B, FIXED_ID:
+            checkpoint, savepoint, copy = self.start_gap()
+            self.jar("green", f"job_{job}")
+            self.clock.advance(wall=MINUTE)
+            own, _ = self.ended(self.cp1, job, days=0)
+            self.end_gap(copy)
+            self.prune()
+            self.assert_intact(own)
+            self.assertEqual([os.path.exists(checkpoint), os.path.exists(savepoint)], [job == FIXED_ID] * 2)
+
+    def test_a_job_graph_from_a_gap_keeps_its_restore_path_although_the_cluster_runs(self):
+        checkpoint, savepoint, copy = self.start_gap()
+        self.storage.write(f"{self.storage.ha_directory}/blue/submittedJobGraph0123456789ab", flink_format.job_graph("orders", claims=self.uri(savepoint)))
+        self.end_gap(copy)
+        self.prune()
+        self.assert_intact(savepoint)
+        self.assert_deleted(checkpoint)
+
+    def test_a_backup_from_the_first_minute_of_a_store_shows_its_gap(self):
         store = self.restored_backup()
         self.clock.advance(wall=HOUR)
         suspended = self.suspended_job()
@@ -258,23 +369,25 @@ class DaemonRetention(Retention):
         self.prune()
         self.assert_intact(imported)
         self.assert_exist(jar)
-        self.assert_deleted(earlier, leftover)
+        self.assert_deleted(leftover)
         self.clock.advance(wall=31 * DAY)
         self.prune()
-        self.assert_deleted(jar)
+        self.assert_deleted(jar, earlier)
         self.prune()
         self.assert_deleted(imported)
 
     def test_prune_waits_with_the_daemon_if_only_the_storage_shows_an_old_copy(self):
-        copy = self.copy_store()
-        suspended = self.suspended_job()
-        self.clock.advance(wall=40 * DAY)
-        self.configure()
+        """The copy is too recent for a gap, and lacks the import of an old checkpoint."""
+        self.ended(self.cp2, days=0)
+        imported, _ = self.ended(self.cp1, JOB_B)
+        self.configure(directory=self.cp2)
         self.turn()
-        self.configure({"store": copy})
+        copy = self.copy_store()
+        self.turn()
+        self.configure({"store": copy}, self.cp2)
         self.turn()
         self.prune()
-        self.assert_intact(suspended)
+        self.assert_intact(imported)
 
     def test_the_daemon_gives_the_jobs_that_a_young_copy_lacks_a_full_period(self):
         self.clock.advance(wall=40 * DAY)
@@ -298,6 +411,8 @@ class DaemonRetention(Retention):
         self.sandbox.restart_daemon()
         self.assertEqual(len(self.daemon.get("/v1/roots")["gaps"]), 1)
         self.clock.advance(wall=-999 * DAY)
+        self.daemon.run_timers(61, 3)
+        self.assertEqual(len(self.daemon.get("/v1/roots")["gaps"]), 1)
         expired, _ = self.ended(self.cp1)
         self.prune()
         self.assert_deleted(expired)

@@ -38,3 +38,22 @@ Test(store_gaps, a_second_read_of_a_daemon_adds_nothing)
     hf_store_gaps_append(&gaps, &read);
     cr_assert_eq(gaps.count, 2);
 }
+
+Test(store_gaps, a_value_in_an_unknown_format_covers_all_earlier_time)
+{
+    const struct hf_store_gaps written = {{{2 * DAY_MS, 3 * DAY_MS}}, 1};
+    hf_auto_buf struct hf_buf value = HF_BUF(64);
+    struct hf_store_gaps gaps = {.count = 0};
+
+    hf_store_gaps_encode(&written, &value);
+    cr_assert(hf_store_gaps_decode(&gaps, hf_buf_bytes(&value), 9 * DAY_MS));
+    cr_assert_eq(hf_store_gaps_age_start(&gaps, 2 * DAY_MS, 9 * DAY_MS), 3 * DAY_MS);
+    cr_assert_eq(hf_store_gaps_age_start(&gaps, DAY_MS, 9 * DAY_MS), DAY_MS);
+    const struct hf_bytes unknown[] = {
+        {value.data, 0}, {value.data, value.size - 1}, {(const uint8_t *)"\2", 1}};
+    for (size_t i = 0; i < HF_COUNT_OF(unknown); i++) {
+        gaps.count = 0;
+        cr_assert_not(hf_store_gaps_decode(&gaps, unknown[i], 9 * DAY_MS));
+        cr_assert_eq(hf_store_gaps_age_start(&gaps, DAY_MS, 9 * DAY_MS), 9 * DAY_MS);
+    }
+}
