@@ -120,6 +120,12 @@ class Sandbox:
         if "door.listen" in self.daemon.settings:
             self.zookeeper.reconnect()
 
+    def reconfigure_daemon(self, changed_settings: Mapping[str, str]) -> None:
+        """As restart_daemon(), but a daemon without a retention first records its use, so that a jump of the clock is no outage."""
+        if "usage.interval" not in self.daemon.settings:
+            self.daemon.run_timers(61)
+        self.restart_daemon(changed_settings)
+
     def quorum(self, door: bool) -> str:
         return f"127.0.0.1:{self._door_port if door else self._zookeeper_port}"
 

@@ -19,10 +19,7 @@ from tests.lib.failure import require, wait_until
 
 class DaemonRetention(Retention):
     def configure(self, more=None, directory=None):
-        """The time that has passed under a daemon without a retention is no outage."""
-        if "usage.interval" not in self.daemon.settings:
-            self.daemon.run_timers(61)
-        self.sandbox.restart_daemon({
+        self.sandbox.reconfigure_daemon({
             "gc.policy": "clean", "gc.interval": "30d", "usage.interval": "1min", "retention.directories": self.uri(directory or self.storage.root),
             "retention.ha-services": "holdfast", "retention.older-than": "30d", **(more or {})})
 

@@ -231,7 +231,7 @@ class Tokens(TreeScenario):
         self.addCleanup(setattr, self.daemon, "token", "")
         with open(f"{self.sandbox.work}/access", "w") as access:
             access.write(ACCESS + folder_rules)
-        self.sandbox.restart_daemon({"security.access-file": access.name})
+        self.sandbox.reconfigure_daemon({"security.access-file": access.name})
 
     def token(self, user):
         with open(f"{self.sandbox.work}/{user}.token", "w") as file:

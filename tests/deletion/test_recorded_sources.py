@@ -36,7 +36,7 @@ class Sources(Evidence):
 
 class DaemonRecords(Sources):
     def configure(self, more=None):
-        self.sandbox.restart_daemon({
+        self.sandbox.reconfigure_daemon({
             "gc.policy": "clean", "gc.interval": "30d", "usage.interval": "1min", "retention.directories": self.uri(self.cp1),
             "retention.ha-services": "holdfast", "retention.older-than": "30d", **(more or {})})
 
