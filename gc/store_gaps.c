@@ -69,6 +69,18 @@ bool hf_store_gaps_decode(struct hf_store_gaps *gaps, struct hf_bytes value, uin
     return true;
 }
 
+uint64_t hf_store_gaps_restored_ms(const struct hf_store_gaps *gaps, uint64_t now_ms)
+{
+    uint64_t latest_ms = 0;
+
+    for (const struct hf_store_gap *gap = gaps->at; gap < gaps->at + gaps->count; gap++) {
+        if (gap->from_ms == gap->until_ms && gap->until_ms > latest_ms &&
+            gap->until_ms <= now_ms + SKEW_MAX_MS)
+            latest_ms = gap->until_ms;
+    }
+    return latest_ms;
+}
+
 uint64_t hf_store_gaps_age_start(const struct hf_store_gaps *gaps, uint64_t written_ms,
                                  uint64_t now_ms)
 {

@@ -32,6 +32,9 @@ void hf_store_gaps_encode(const struct hf_store_gaps *gaps, struct hf_buf *out);
 /* Adds the gaps of such a value. False: its format is unknown, so all time until `now_ms` was added. */
 bool hf_store_gaps_decode(struct hf_store_gaps *gaps, struct hf_bytes value, uint64_t now_ms);
 
+/* An empty gap marks the first takeover of a restored store. Returns the time of the latest one, or 0. */
+uint64_t hf_store_gaps_restored_ms(const struct hf_store_gaps *gaps, uint64_t now_ms);
+
 /* The time from which the age of a job or file counts: the end of a gap that has its last write, or else that
  * write. */
 uint64_t hf_store_gaps_age_start(const struct hf_store_gaps *gaps, uint64_t written_ms,

@@ -283,16 +283,17 @@ static int show_directory(struct hf_cli *cli, const char *directory, json_t *res
     struct hf_retention retention;
     struct hf_survey *survey = NULL;
     struct hf_error err = {0};
-    const struct hf_survey_options options = {.uri = uri,
-                                              .is_without_ha = cli->opt.no_ha,
-                                              .has_min_age = cli->opt.min_age.given,
-                                              .min_age_ms = cli->opt.min_age.value,
-                                              .finds_problems = true,
-                                              .check_sources = hf_retention_check_sources,
-                                              .expire = hf_retention_expire,
-                                              .expire_arg = &retention};
+    struct hf_survey_options options = {.uri = uri,
+                                        .is_without_ha = cli->opt.no_ha,
+                                        .has_min_age = cli->opt.min_age.given,
+                                        .min_age_ms = cli->opt.min_age.value,
+                                        .finds_problems = true,
+                                        .check_sources = hf_retention_check_sources,
+                                        .expire = hf_retention_expire,
+                                        .expire_arg = &retention};
 
     enum hf_status status = hf_gc_retention_take(cli, &retention, &err);
+    options.retention_ms = status == HF_OK ? hf_retention_longest_ms(&retention) : 0;
     if (status == HF_OK)
         status = hf_gc_location(directory, uri, &err);
     if (status == HF_OK)

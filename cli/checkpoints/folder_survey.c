@@ -175,6 +175,10 @@ int hf_cli_survey_end(const struct hf_survey *survey)
                     survey->unread_results.text);
     if (survey->unexplained[0] != '\0')
         hf_cli_warn("jobs are kept because " HF_SURVEY_UNEXPLAINED, survey->unexplained);
+    if (survey->has_gap_files)
+        hf_cli_warn(
+            "HA files show jobs that the daemon's store may lack, as after a restore. Submit "
+            "those jobs or pin their snapshots before you remove any HA files");
     if (survey->skipped == 0)
         return 0;
     if (survey->skipped == 1)

@@ -8,7 +8,8 @@
 
 /* Adds the recorded gaps. False: the value has an unknown format, so all time until now was added. */
 bool hf_stored_gaps_read(struct hf_keyspace ks, struct hf_store_gaps *gaps);
-/* Records one more gap. A failure ends up in hf_txn_status. */
-void hf_stored_gaps_put(struct hf_keyspace ks, struct hf_store_gap gap, struct hf_txn *txn);
+/* Records one more gap, and with `is_restore` the mark of a restore at its end. A failure ends up in hf_txn_status. */
+void hf_stored_gaps_put(struct hf_keyspace ks, struct hf_store_gap gap, bool is_restore,
+                        struct hf_txn *txn);
 
 #endif

@@ -20,6 +20,7 @@ struct finding {
     struct hf_store_progress progress;
     const char *cause;       /* why the store may be outdated; NULL: no new sign */
     struct hf_store_gap gap; /* zeroed: none */
+    bool is_restored;
 };
 
 struct update {
@@ -55,8 +56,12 @@ static struct finding progress_read(struct hf_service *service, struct hf_takeov
     const uint64_t used_ms = found.progress.used_ms;
     if (service->ops->wall_ms(service) < takeover.at_ms) /* the clock was set back since */
         return found;
-    const bool is_restored = used_ms < takeover.store_made_ms;
-    if (takeover.at_ms > used_ms + (is_restored ? 0 : GAP_MIN_MS))
+    found.is_restored = used_ms < takeover.store_made_ms && used_ms < takeover.at_ms;
+    /* The backup may be that of a recent volume copy, whose leader has renewed the time of use. */
+    if (found.is_restored)
+        found.gap =
+            (struct hf_store_gap){used_ms > GAP_MIN_MS ? used_ms - GAP_MIN_MS : 0, takeover.at_ms};
+    else if (takeover.at_ms > used_ms + GAP_MIN_MS)
         found.gap = (struct hf_store_gap){used_ms, takeover.at_ms};
     if (period_ms != 0 && takeover.at_ms > used_ms + period_ms / 2 &&
         !HF_MUTANT(retention_trusts_an_unused_store))
@@ -98,7 +103,8 @@ static void update_submit(struct hf_service *service, struct finding found,
     hf_value_put(&update->write.txn, HF_PROGRESS_KEY, hf_progress_fields, progress,
                  (struct hf_session_id){0});
     if (found.gap.until_ms != 0)
-        hf_stored_gaps_put(service->ops->pending(service), found.gap, &update->write.txn);
+        hf_stored_gaps_put(service->ops->pending(service), found.gap, found.is_restored,
+                           &update->write.txn);
     hf_internal_txn_submit(&update->write, service, update_done);
 }
 

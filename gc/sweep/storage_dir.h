@@ -37,6 +37,9 @@ enum {
     HF_STORAGE_DIR_NAMES_MAX = 16 * 1024 * 1024,
 };
 
+/* Periodic runs with limited credentials need `sole`, so it does not release the files from a gap at once. */
+#define HF_STORAGE_DIR_SOLE_GAP_MS (30ull * 24 * 3600 * 1000)
+
 struct hf_storage_dir_settings {
     /* By the storage's clock, and taken before HA metadata was read: a file that is younger
      * may be named by metadata that was not seen. */
@@ -45,7 +48,9 @@ struct hf_storage_dir_settings {
     uint64_t min_age_ms;
     /* The age of a file from one of these periods counts from its end. */
     struct hf_store_gaps gaps;
-    /* Such a file must also have this age, because it keeps the snapshots that its job may need. */
+    /* Such a file keeps the snapshots that its job may need. Unless its cluster is `ended`, it is therefore
+     * deleted only with `sole` or if the run expires jobs, and only once it also has `gap_age_ms`. */
+    bool expires_jobs;
     uint64_t gap_age_ms;
     /* HA metadata was read at all. False keeps every file. */
     bool looked;

@@ -36,13 +36,13 @@ static void expire_by_age(const struct hf_survey *survey, struct hf_survey_direc
         return;
     if (!is_older_after_gaps(survey, written_ms, age))
         directory->note =
-            "the metadata store had no leader at the last write and may lack the job, so the age "
-            "counts from the daemon's next start";
+            "the last write is from about the time of an outage or a restore. The metadata store "
+            "may lack the job, so the age counts from the daemon's next start";
     else if (written_ms <= survey->lost_submission_ms &&
              !is_older_after_gaps(survey, survey->lost_submission_ms, age))
         directory->note =
-            "it may be the restore path of a job that was submitted while the metadata store had "
-            "no leader, so the age counts from the daemon's next start";
+            "it may be the restore path of a job that the metadata store lacks after an outage or "
+            "a restore, so the age counts from the daemon's next start";
     else
         directory->is_expired = true;
     directory->is_postponed = !directory->is_expired;

@@ -27,6 +27,14 @@ struct hf_retention {
     struct hf_error failure;
 };
 
+static inline uint64_t hf_retention_longest_ms(const struct hf_retention *retention)
+{
+    const uint64_t jobs_ms = retention->jobs.is_set ? retention->jobs.ms : 0;
+    const uint64_t savepoints_ms = retention->savepoints.is_set ? retention->savepoints.ms : 0;
+
+    return jobs_ms > savepoints_ms ? jobs_ms : savepoints_ms;
+}
+
 /* The `expire` callback of struct hf_survey_options; `retention` is a struct hf_retention. Check its
  * `failure` after the survey. */
 void hf_retention_expire(void *retention, struct hf_survey *survey);

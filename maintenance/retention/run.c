@@ -78,6 +78,7 @@ static enum hf_status survey_with(struct hf_retention_run *run, struct hf_survey
     struct hf_survey *survey = NULL;
 
     options.is_without_ha = run->retention.is_without_ha;
+    options.retention_ms = hf_retention_longest_ms(&run->retention);
     enum hf_status status = run->survey(run->arg, options, &survey, err);
     if (status != HF_OK)
         return status;

@@ -2,7 +2,8 @@
  * directory, lists its job in that cluster, or points to the file. Any other file may belong to an HA
  * service that was not named, so it keeps its job, the checkpoint that it points to, and the files
  * of this checkpoint. An old copy of the daemon's store may lack jobs of a running cluster, so that cluster
- * does not explain the files from a gap (gc/store_gaps.h). */
+ * does not explain the files from a gap (gc/store_gaps.h). A recent copy shows no gap, so the cluster does not
+ * explain the recent job graphs and checkpoint objects of unlisted jobs either. */
 #include "maintenance/roots/stored_parts.h"
 
 #include "base/memory.h"
@@ -33,8 +34,8 @@ struct ha_path {
     struct hf_bytes directory;
     /* From the content: its checkpoint references files outside its job's directory. */
     bool borrows;
-    /* Its time is known, and in no gap. */
-    bool is_outside_gaps;
+    /* Its time rules out a job that the store lacks. */
+    bool is_settled;
 };
 
 static bool take_job(struct hf_bytes name, const char *prefix, struct ha_path *out)
@@ -174,15 +175,21 @@ void hf_stored_roots_explain_end(struct hf_stored_roots *stored, const char *clu
     explain(stored, "ended", cluster, job);
 }
 
-static bool may_be_from_gap(const struct hf_stored_roots *stored, const struct ha_path *ha)
+/* Crashes leave many completedCheckpoint files, and the job graph shows the same job. */
+static bool counts_while_recent(const struct hf_stored_roots *stored, const struct ha_path *ha)
 {
-    return stored->services.gaps.count > 0 && !ha->is_outside_gaps;
+    return stored->options.recent_ms != 0 && (ha->kind == OBJECTS || ha->kind == JOB_GRAPH);
+}
+
+static bool may_be_of_lost_job(const struct hf_stored_roots *stored, const struct ha_path *ha)
+{
+    return (stored->services.gaps.count > 0 || counts_while_recent(stored, ha)) && !ha->is_settled;
 }
 
 static bool is_unexplained(const struct hf_stored_roots *stored, const struct ha_path *ha)
 {
     return stored->reads_ha && ha->kind != NOT_HA &&
-           (may_be_from_gap(stored, ha) || !is_cluster_explained(stored, "running", ha)) &&
+           (may_be_of_lost_job(stored, ha) || !is_cluster_explained(stored, "running", ha)) &&
            !is_explained(stored, "file", "", ha->name) &&
            (ha->job[0] == '\0' || !is_explained(stored, "job", ha->cluster, ha->job)) &&
            (ha->kind > OBJECTS || !is_explained(stored, "ended", ha->cluster, ha->job));
@@ -485,17 +492,13 @@ static void note_unattributed(struct hf_stored_roots *stored, const struct ha_pa
     }
 }
 
-/* The time of a file that was written in a gap, or else 0. An unknown time counts as in the latest gap. */
-static uint64_t time_in_gap(const struct hf_stored_roots *stored, const char *uri)
+/* `written_ms` if it is in a gap, or else 0. An unknown time, which is 0, counts as in the latest gap. */
+static uint64_t time_in_gap(const struct hf_store_gaps *gaps, uint64_t written_ms)
 {
-    const struct hf_store_gaps *gaps = &stored->services.gaps;
-    struct hf_gc_entry entry;
-    const enum hf_status status = hf_files_by_uri_look(stored->options.storages, uri, &entry, NULL);
-    const bool is_known = status == HF_OK && entry.modified_ms != 0;
     uint64_t latest_ms = 0;
 
-    for (size_t i = 0; i < gaps->count && status != HF_NOT_FOUND; i++) {
-        const uint64_t ms = is_known ? entry.modified_ms : gaps->at[i].until_ms - 1;
+    for (size_t i = 0; i < gaps->count; i++) {
+        const uint64_t ms = written_ms != 0 ? written_ms : gaps->at[i].until_ms - 1;
         if (ms > latest_ms && hf_store_gaps_age_start(gaps, ms, hf_clock_wall_ms()) > ms)
             latest_ms = ms;
     }
@@ -509,6 +512,25 @@ static bool note_submission(struct hf_stored_roots *stored, const char *job, uin
            json_object_set_new(stored->submitted, job, json_integer((json_int_t)written_ms)) == 0;
 }
 
+/* Sets `is_settled`. False: no memory. */
+static bool check_time(struct hf_stored_roots *stored, const char *uri, struct ha_path *ha)
+{
+    struct hf_gc_entry entry;
+    const enum hf_status status = hf_files_by_uri_look(stored->options.storages, uri, &entry, NULL);
+    const uint64_t written_ms = status == HF_OK ? entry.modified_ms : 0;
+    const uint64_t now_ms = hf_clock_wall_ms();
+
+    ha->is_settled = status == HF_NOT_FOUND;
+    if (ha->is_settled)
+        return true;
+    const uint64_t gap_ms = time_in_gap(&stored->services.gaps, written_ms);
+    const bool is_recent =
+        written_ms == 0 || written_ms > now_ms || now_ms - written_ms < stored->options.recent_ms;
+    ha->is_settled = gap_ms == 0 && !(is_recent && counts_while_recent(stored, ha));
+    stored->has_gap_files |= gap_ms != 0;
+    return ha->kind != JARS || note_submission(stored, ha->job, gap_ms);
+}
+
 static enum hf_status read_file(struct hf_stored_roots *stored, const char *uri, bool is_required)
 {
     struct ha_path ha = parse(uri);
@@ -517,13 +539,10 @@ static enum hf_status read_file(struct hf_stored_roots *stored, const char *uri,
     char owner[HF_GC_JOB_SIZE + 1] = "";
     struct hf_error why = {0};
 
-    if (may_be_from_gap(stored, &ha) && is_unexplained(stored, &ha) &&
-        (ha.kind == JARS || is_cluster_explained(stored, "running", &ha))) {
-        const uint64_t written_ms = time_in_gap(stored, uri);
-        ha.is_outside_gaps = written_ms == 0;
-        if (ha.kind == JARS && !note_submission(stored, ha.job, written_ms))
-            return HF_NO_MEMORY;
-    }
+    const bool needs_time = is_cluster_explained(stored, "running", &ha) ||
+                            (stored->services.gaps.count > 0 && ha.kind != COMPLETED_CHECKPOINT);
+    if (needs_time && is_unexplained(stored, &ha) && !check_time(stored, uri, &ha))
+        return HF_NO_MEMORY;
     if (!is_unexplained(stored, &ha))
         return HF_OK;
     why.status = ha.kind != JARS ? read_pointer(stored, uri, &ha, pointer, &why) : HF_OK;

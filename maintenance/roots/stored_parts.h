@@ -43,6 +43,7 @@ struct hf_stored_roots {
     json_t *unexplained_by_flink;
     /* See hf_stored_roots_submitted_in_gaps. */
     json_t *submitted;
+    bool has_gap_files;
     /* The cluster, by the URI of each checkpoint that an unexplained file points to. */
     json_t *pointed;
     /* Those of them that are a restore path, or a checkpoint of another job than the directory's. */

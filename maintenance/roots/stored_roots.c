@@ -480,6 +480,11 @@ json_t *hf_stored_roots_submitted_in_gaps(const struct hf_stored_roots *stored)
     return stored->submitted;
 }
 
+bool hf_stored_roots_has_gap_files(const struct hf_stored_roots *stored)
+{
+    return stored->has_gap_files;
+}
+
 const char *hf_stored_roots_unfollowed(const struct hf_stored_roots *stored, const char *job)
 {
     return json_string_value(json_object_get(stored->unfollowed, job));

@@ -27,6 +27,8 @@ struct hf_stored_options {
     struct hf_registrations registrations;
     /* The instance serves the sweeps of several jobs. */
     bool is_shared;
+    /* A running cluster does not explain an unlisted job's graph or checkpoint object that is younger. */
+    uint64_t recent_ms;
     /* May be NULL. It takes over a `_metadata` that the storage fails to return for another reason than a
      * missing permission, which then neither fails a search nor makes files unknown. It is also called for a
      * corrupt HA file that no source explains. A time of 0 is unknown. */
@@ -135,6 +137,8 @@ const char *hf_stored_roots_unexplained(const struct hf_stored_roots *stored, co
                                         bool counts_objects);
 /* {job ID: time of its newest JAR} of the unexplained JARs from a gap (gc/store_gaps.h). It is borrowed. */
 json_t *hf_stored_roots_submitted_in_gaps(const struct hf_stored_roots *stored);
+/* Whether such JARs, or a job graph or checkpoint object from a gap, were found. */
+bool hf_stored_roots_has_gap_files(const struct hf_stored_roots *stored);
 /* The ID of such a cluster whose HA files point to this checkpoint's directory. NULL: none. */
 const char *hf_stored_roots_pointer(const struct hf_stored_roots *stored, const char *checkpoint);
 /* Searches around the job's directory, even if another job's directory may not be read. HF_CONFLICT: such

@@ -105,10 +105,13 @@ static bool has_checkpoint_since(const struct hf_surveying *s, const char *job, 
     return false;
 }
 
+/* A restored store may lack a job whose HA files are outside the search. An outage loses no job, so other gaps
+ * count only with such files. */
 static uint64_t lost_submission_ms(const struct hf_surveying *s)
 {
     json_t *submitted = hf_stored_roots_submitted_in_gaps(s->links->stored);
-    uint64_t latest_ms = 0;
+    const uint64_t restored_ms = hf_store_gaps_restored_ms(&s->is.services.gaps, s->is.now_ms);
+    uint64_t latest_ms = restored_ms != 0 ? restored_ms - 1 : 0;
     const char *job;
     json_t *time;
 
@@ -140,6 +143,7 @@ static enum hf_status keep_unexplained(struct hf_surveying *s, struct hf_error *
     if (status == HF_OK && hf_stored_roots_unread(stored) != NULL)
         hf_surveying_skip(s, hf_stored_roots_unread(stored), true);
     s->is.lost_submission_ms = lost_submission_ms(s);
+    s->is.has_gap_files = hf_stored_roots_has_gap_files(stored);
     for (size_t i = 0; status == HF_OK && i < s->job_count; i++) {
         struct hf_survey_directory *d = &s->jobs[i]->is;
         const char *cluster = hf_stored_roots_unexplained(stored, d->job, true);
@@ -173,6 +177,7 @@ enum hf_status hf_survey_links_open(struct hf_surveying *s, struct hf_error *err
                                                         .cache = s->cache,
                                                         .go_on = options->go_on,
                                                         .arg = options->arg,
+                                                        .recent_ms = options->retention_ms,
                                                         .registrations = options->registrations});
     if (links->stored == NULL)
         return hf_surveying_no_memory(err);

@@ -60,6 +60,8 @@ enum hf_survey_end {
     HF_SURVEY_ENDING,
     /* Its HA metadata is in the daemon's trash. */
     HF_SURVEY_DELETED,
+    /* It has ended, and only the daemon's observed history lists it. */
+    HF_SURVEY_OBSERVED,
 };
 
 /* Why a job that no source lists has not expired. Several can apply. */
@@ -194,8 +196,11 @@ struct hf_survey {
     /* The first cluster whose HA files have kept a job from counting as ended; "": none. */
     const char *unexplained;
     /* When the last job was submitted that only its JARs from a gap show (gc/store_gaps.h), and that has no
-     * checkpoint since. Any earlier snapshot may be its restore path. 0: there is no such job. */
+     * checkpoint since, or else the last moment of a restored store's gap. Any earlier snapshot may be a restore
+     * path. 0: neither exists. */
     uint64_t lost_submission_ms;
+    /* HA files from a gap belong to a job that no source lists. */
+    bool has_gap_files;
     /* The failure of `check_sources`, which has kept jobs from counting as ended. */
     struct hf_error unread_source;
     /* Why a job that counts as suspended may have ended. It is only reported. */
@@ -209,6 +214,10 @@ struct hf_survey {
     "cluster %.200s has HA files that no named HA service explains. Name its service, or remove " \
     "the files with `holdfast gc run --ha-folder DIR --ended-cluster ID` and your HA sources "    \
     "(--sole if the ID is in use again)"
+
+#define HF_SURVEY_OBSERVED_NOTE                                                                \
+    "the daemon's history lists its snapshots; it can expire after `holdfast observed forget " \
+    "CLUSTER`"
 
 #define HF_SURVEY_ABANDONED_NOTE \
     "its YARN application has ended; it can expire after `holdfast orphans clean` has retired it"
@@ -285,6 +294,9 @@ struct hf_survey_options {
     /* Called once, when directories and states are known. May be NULL. */
     void (*expire)(void *arg, struct hf_survey *survey);
     void *expire_arg;
+    /* The longest period of `expire`. For this long, the HA files of an unlisted job keep its snapshots
+     * although its cluster runs. */
+    uint64_t retention_ms;
     /* Called for each file of an HA directory that the roots alone leave uncertain, and may replace
      * the reason. May be NULL. */
     void (*judge_ha_file)(void *arg, const struct hf_survey *survey,

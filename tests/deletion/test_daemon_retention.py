@@ -230,11 +230,11 @@ class DaemonRetention(Retention):
                 self.assertIn("may lack the job", self.prune().output)
                 self.assert_intact(suspended)
                 self.assert_intact(savepoint)
-                self.assert_deleted(earlier)
+                self.assertEqual(os.path.exists(earlier), old_store == self.restored_backup)
                 self.sandbox.restart_daemon()
             self.clock.advance(wall=2 * DAY)
             self.prune()
-            self.assert_deleted(suspended, savepoint)
+            self.assert_deleted(suspended, savepoint, earlier)
 
     def test_a_copy_from_the_first_minute_of_a_store_shows_its_gap(self):
         for replicas in 1, 2:
@@ -296,6 +296,7 @@ class DaemonRetention(Retention):
             self.assert_deleted(checkpoint, savepoint)
 
     def test_a_restored_backup_has_a_gap_however_recent_it_is(self):
+        """The HA files of the job that it lacks are outside the search."""
         savepoint = self.savepoint("savepoint-aaaaaa-0123456789ab")
         self.lead_for_an_hour()
         self.sandbox.restart_daemon()
@@ -303,14 +304,23 @@ class DaemonRetention(Retention):
         backup, restored = f"{self.sandbox.work}/backup", f"file://{self.sandbox.work}/restored"
         self.prepare("backup", backup)
         self.clock.advance(wall=MINUTE)
-        self.jar("blue", f"job_{JOB_B}")
-        self.clock.advance(wall=MINUTE)
         self.prepare("restore", backup, "--to", restored)
         self.sandbox.restart_daemon({"store": restored})
         self.sandbox.restart_daemon()
-        self.assertEqual(len(self.daemon.get("/v1/roots")["gaps"]), 1)
+        self.assertEqual([gap["from_ms"] == gap["until_ms"] for gap in self.daemon.get("/v1/roots")["gaps"]], [False, True])
         self.prune()
         self.assert_intact(savepoint)
+
+    def test_the_backup_of_a_recent_volume_copy_has_the_gap_of_that_copy(self):
+        _, _, copy = self.start_gap()
+        jar = self.jar("blue", f"job_{JOB_B}")
+        self.clock.advance(wall=30 * MINUTE)
+        self.sandbox.restart_daemon({"store": copy})
+        self.daemon.run_timers(61)
+        self.sandbox.restart_daemon({"store": self.restored_backup()})
+        self.clock.advance(wall=2 * DAY)
+        self.prepare("prune", self.uri(self.storage.root), "--holdfast", "--yes")
+        self.assert_exist(jar)
 
     def test_the_jars_from_a_gap_remain_for_the_retention_of_savepoints(self):
         _, savepoint, copy = self.start_gap()
@@ -321,6 +331,39 @@ class DaemonRetention(Retention):
             self.prepare("prune", self.uri(self.storage.root), "--older-than", "1d", "--savepoints-older-than", "30d", "--holdfast", "--yes")
             self.assert_exist(jar)
             self.assert_intact(savepoint)
+
+    def test_only_a_retention_for_jobs_or_an_ended_cluster_removes_ha_files_from_a_gap(self):
+        _, savepoint, copy = self.start_gap()
+        running, ended = self.jar("blue", f"job_{JOB_B}"), self.jar("green", f"job_{JOB_B}")
+        self.end_gap(copy)
+        self.clock.advance(wall=3 * DAY)
+        ha_folder = "gc", "run", "--ha-folder", self.uri(self.storage.ha_directory)
+        for command in ("prune", self.uri(self.storage.root)), ha_folder, (*ha_folder, "--older-than", "1d"), (*ha_folder, "--sole"):
+            self.prepare(*command, "--holdfast", "--yes")
+            self.assert_exist(running, ended)
+        self.assertIn("before you remove any HA files", self.prune().output)
+        self.assert_intact(savepoint)
+        self.prepare(*ha_folder, "--ended-cluster", "green", "--holdfast", "--yes")
+        self.assert_deleted(ended)
+        self.assert_exist(running)
+
+    def test_recent_ha_files_keep_the_restore_path_although_the_copy_shows_no_gap(self):
+        """Cluster blue runs another job. The files are those of Flink's own HA, and of the plugin."""
+        for storage, name in ({}, "submittedJobGraph0123456789ab"), ({"in_bucket": True}, f"checkpoints_{JOB_B}/checkpoint-1-0123456789ab-3-01234567"):
+            self.sandbox.reset({}, **storage)
+            checkpoint, _ = self.ended(self.cp1)
+            savepoint = self.savepoint("savepoint-aaaaaa-0123456789ab")
+            PluginJob(self, "blue", JOB_C, self.cp2).complete(1)
+            self.storage.write(f"{self.storage.ha_directory}/blue/{name}", flink_format.job_graph("orders", claims=self.uri(savepoint)) if "Graph" in name
+                               else flink_format.completed_checkpoint(1, self.uri(savepoint), self.clock.now_ms(), True))
+            for days in 0, 29:
+                self.clock.advance(wall=days * DAY)
+                self.prune()
+                self.assert_intact(savepoint)
+                self.assert_deleted(checkpoint)
+            self.clock.advance(wall=2 * DAY)
+            self.prune()
+            self.assert_deleted(savepoint)
 
     def test_a_job_from_a_gap_with_its_own_checkpoint_delays_no_other_snapshot(self):
         """The checkpoint of a fixed job ID may be that of another cluster."""

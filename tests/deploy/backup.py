@@ -108,7 +108,7 @@ class Whole(Case):
                 port = free_port()
                 restored = self.restored(name=name, recorded=backup, door_listen=f"127.0.0.1:{port}")
                 self.assertEqual(settled(lambda: differences(backup["answers"], ask(restored, backup["answers"]))), [])
-                self.assertEqual(len(must(restored.call("GET", "/v1/roots"))["gaps"]), 1, "the time since the backup is a gap")
+                self.assertEqual(len(must(restored.call("GET", "/v1/roots"))["gaps"]), 2, "the time since the backup, and the mark of the restore")
                 if recorded := backup.get("zookeeper"):
                     with connect(port) as client:
                         self.assertEqual(znodes_of(client), {path: node for path, node in recorded["nodes"].items() if path != recorded["ephemeral"]})
