@@ -10,6 +10,8 @@
 
 /* Between the clocks of the source's storage and the mirror's. */
 enum { CLOCK_SKEW_MS = 60 * 60 * 1000 };
+/* See hf_stored_options.recent_ms. */
+enum { RECENT_MS = 7 * 24 * 60 * 60 * 1000 };
 
 static void on_unread(void *arg, uint64_t modified_ms, const struct hf_error *why)
 {
@@ -41,6 +43,7 @@ static enum hf_status search_begin(struct hf_mirror_claimants *c, struct hf_mirr
                                                         .has_no_misplaced_files = true,
                                                         .registrations = c->registrations,
                                                         .is_shared = true,
+                                                        .recent_ms = RECENT_MS,
                                                         .on_unread = on_unread,
                                                         .arg = search});
     enum hf_status status = search->stored != NULL
@@ -79,9 +82,11 @@ static struct hf_mirror_search *search_of(struct hf_mirror_claimants *c, const c
     return oldest;
 }
 
-/* Flink retains the restore point as a checkpoint until the job's own checkpoints have subsumed it. */
+/* Flink retains the restore point as a checkpoint until the job's own checkpoints have subsumed it.
+ * Checks `expiring`, or without it the restore points that are gone. */
 static enum hf_status check_starting_jobs(const struct hf_stored_roots *stored,
                                           const struct hf_mirror_series *series,
+                                          const struct hf_mirror_point *expiring,
                                           struct hf_error *err)
 {
     const char *own = hf_location_name(series->uri);
@@ -96,7 +101,8 @@ static enum hf_status check_starting_jobs(const struct hf_stored_roots *stored,
             continue;
         const char *name = part + strlen(own) + 2;
         const struct hf_mirror_point *point = hf_mirror_series_find(series, name, strlen(name));
-        if ((point == NULL || point->is_deleted) && !HF_MUTANT(mirror_ignores_starting_jobs))
+        if ((expiring != NULL ? point == expiring : point == NULL || point->is_deleted) &&
+            !HF_MUTANT(mirror_ignores_starting_jobs))
             return hf_error_set(
                 err, HF_UNAVAILABLE,
                 "a job of the cluster %.60s was restored from the expired restore point %.64s, and "
@@ -123,10 +129,9 @@ static enum hf_status search_around_link(const struct hf_mirror_claimants *c,
     return hf_stored_roots_search(stored, parent, HF_STORED_JOBS, err);
 }
 
-enum hf_status hf_mirror_claimants_search(struct hf_mirror_claimants *c,
-                                          const struct hf_mirror_series *series,
-                                          const char *directory, struct hf_mirror_search **out,
-                                          struct hf_error *err)
+static enum hf_status search_around(struct hf_mirror_claimants *c,
+                                    const struct hf_mirror_series *series, const char *directory,
+                                    struct hf_mirror_search **out, struct hf_error *err)
 {
     struct hf_mirror_search *search = search_of(c, directory);
     enum hf_status status = search->stored == NULL ? search_begin(c, search, err) : HF_OK;
@@ -136,7 +141,29 @@ enum hf_status hf_mirror_claimants_search(struct hf_mirror_claimants *c,
     if (status == HF_OK && hf_uri_local_path(c->mirror) != NULL)
         status = search_around_link(c, search->stored, series, err);
     *out = search;
-    return status == HF_OK ? check_starting_jobs(search->stored, series, err) : status;
+    return status;
+}
+
+enum hf_status hf_mirror_claimants_search(struct hf_mirror_claimants *c,
+                                          const struct hf_mirror_series *series,
+                                          const char *directory, struct hf_mirror_search **out,
+                                          struct hf_error *err)
+{
+    const enum hf_status status = search_around(c, series, directory, out, err);
+
+    return status == HF_OK ? check_starting_jobs((*out)->stored, series, NULL, err) : status;
+}
+
+enum hf_status hf_mirror_claimants_check_point(struct hf_mirror_claimants *c,
+                                               const struct hf_mirror_series *series,
+                                               const char *directory,
+                                               const struct hf_mirror_point *point,
+                                               struct hf_error *err)
+{
+    struct hf_mirror_search *search;
+    const enum hf_status status = search_around(c, series, directory, &search, err);
+
+    return status == HF_OK ? check_starting_jobs(search->stored, series, point, err) : status;
 }
 
 /* A checkpoint cannot reference a file that was copied later. Another team's archived checkpoints therefore

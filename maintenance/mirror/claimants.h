@@ -1,6 +1,6 @@
 /* maintenance/mirror/claimants.h: the jobs on the source's storage that use a mirror's files, although no
- * HA source lists them. The search is wide, so it runs only when the grace period of shared files has
- * ended, and serves all jobs on that storage for HF_MIRROR_CLAIMANTS_MS. */
+ * HA source lists them. The search is wide, so it runs only when a restore point expires or the grace period of
+ * shared files has ended, and serves all jobs on that storage for HF_MIRROR_CLAIMANTS_MS. */
 #ifndef HF_MAINTENANCE_MIRROR_CLAIMANTS_H
 #define HF_MAINTENANCE_MIRROR_CLAIMANTS_H
 
@@ -39,6 +39,12 @@ HF_MUST_USE enum hf_status hf_mirror_claimants_search(struct hf_mirror_claimants
                                                       const char *directory,
                                                       struct hf_mirror_search **out,
                                                       struct hf_error *err);
+/* The same search, before `point` is deleted. HF_UNAVAILABLE is returned if a job has started from it. */
+HF_MUST_USE enum hf_status hf_mirror_claimants_check_point(struct hf_mirror_claimants *claimants,
+                                                           const struct hf_mirror_series *series,
+                                                           const char *directory,
+                                                           const struct hf_mirror_point *point,
+                                                           struct hf_error *err);
 /* The result is valid until the next search. */
 struct hf_need hf_mirror_search_find(const struct hf_mirror_search *search,
                                      const struct hf_mirror_series *series, const char *name);

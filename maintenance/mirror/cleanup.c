@@ -216,6 +216,20 @@ static void await_roots(struct cleaning *c, const struct hf_mirror_job *job,
     }
 }
 
+/* A job that no source lists needs the whole restore point until its first checkpoint. */
+static bool may_be_restored(struct cleaning *c, const struct hf_mirror_point *point)
+{
+    struct hf_error why = {0};
+
+    if (!point->is_visible || HF_MUTANT(mirror_ignores_source_storage))
+        return false;
+    why.status =
+        hf_mirror_claimants_check_point(c->claimants, c->series, c->directory, point, &why);
+    if (why.status != HF_OK)
+        hf_mirror_teams_explain_search(c->teams, &why, &c->work->cleanup);
+    return why.status != HF_OK;
+}
+
 /* The record of a claim explains the damage of other restore points, so it goes after them. */
 static enum hf_status delete_points(struct cleaning *c, const struct hf_mirror_job *job,
                                     const struct hf_mirror_retention *retention,
@@ -228,6 +242,9 @@ static enum hf_status delete_points(struct cleaning *c, const struct hf_mirror_j
         return hf_error_set(err, HF_NO_MEMORY, "out of memory");
     enum hf_status status = choose_expired(c, retention, is_expired, err);
     c->is_outrun |= status == HF_CONFLICT;
+    /* The search can take long, so it precedes the last read of the roots. */
+    for (size_t i = 0; status == HF_OK && i < s->point_count; i++)
+        is_expired[i] = is_expired[i] && !may_be_restored(c, &s->points[i]);
     if (status == HF_OK)
         await_roots(c, job, retention, state, is_expired);
     for (size_t i = s->point_count; status == HF_OK && i-- > 0;) {

@@ -601,6 +601,22 @@ class JobsFromMirrors(MirrorScenario):
             self.assert_intact(restored)
             self.assert_deleted(unused)
 
+    def test_a_restore_point_remains_while_only_ha_files_show_a_job_that_has_started_from_it(self):
+        """The job's HA service is not named, or is a daemon on an old store that shows only another job of the cluster."""
+        for in_bucket, name in (False, "standby/completedCheckpoint0123456789ab"), (True, f"blue/checkpoints_{JOB_B}/checkpoint-1-0123456789ab-3-01234567"):
+            self.reset(in_bucket=in_bucket)
+            PluginJob(self, "blue", "c" * 32, self.cp2).complete(1)
+            point, handle = self.mirrored(1, self.shared()), f"{self.storage.ha_directory}/{name}"
+            self.storage.write(handle, flink_format.completed_checkpoint(1, self.uri(point), self.clock.now_ms(), True))
+            for number in 2, 3:
+                self.complete(number)
+                self.assertEqual(self.holdfast(*self.line(), "--holdfast").code, 8)
+            self.assertEqual(self.numbers(), [1, 3])
+            self.assert_intact(point)
+            self.storage.remove(handle)
+            self.mirrored(4)
+            self.assertEqual(self.numbers(), [4])
+
     def test_the_suggested_command_releases_the_files_of_a_deleted_cluster(self):
         self.has_grace_period = True
         _, used = self.state_of(point := self.mirrored(1, self.shared()))
