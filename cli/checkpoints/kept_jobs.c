@@ -15,8 +15,8 @@ static uint64_t kept_bytes(const struct hf_survey_directory *d)
 
 bool hf_kept_job_is(const struct hf_survey_directory *d)
 {
-    return d->kind == HF_SURVEY_JOB && hf_survey_is_unlisted(d) && kept_bytes(d) > 0 &&
-           (d->holds != 0 || d->note[0] != '\0');
+    return d->kind == HF_SURVEY_JOB && (hf_survey_is_unlisted(d) || d->end == HF_SURVEY_OBSERVED) &&
+           kept_bytes(d) > 0 && (d->holds != 0 || d->note[0] != '\0');
 }
 
 static const char *holds_text(const struct hf_cli *cli, unsigned holds, char out[HF_CLI_CELL_SIZE])

@@ -275,6 +275,18 @@ void hf_survey_known_job_set_state(struct hf_survey_known_job *job, const char *
                                                                    : HF_SURVEY_RUNNING;
 }
 
+/* Of the daemon's declared roots, only those of its observed history have a checkpoint ID and a run. */
+static bool is_only_observed(const struct hf_roots *roots)
+{
+    for (const struct hf_root *root = roots->at; root < roots->at + roots->count; root++) {
+        if (root->kind != HF_ROOT_CHECKPOINT || root->state != HF_ROOT_DECLARED ||
+            strcmp(root->source, "holdfast") != 0 || !hf_root_has_checkpoint(root) ||
+            root->run == 0)
+            return false;
+    }
+    return true;
+}
+
 /* A job on the plugin has a writer until it ends, because a JobManager may start at any time. */
 static void note_stopped(struct hf_surveying *s, const struct hf_survey_known_job *known)
 {
@@ -288,7 +300,11 @@ static void note_stopped(struct hf_surveying *s, const struct hf_survey_known_jo
                       (strcmp(roots->at[k].source, "holdfast") == 0 &&
                        strcmp(roots->at[k].cluster, known->cluster) == 0);
         s->owners[i].may_run = s->owners[i].may_run && !is_same;
-        if (known->is_run || strcmp(roots->at[0].cluster, known->cluster) != 0)
+        if (strcmp(roots->at[0].cluster, known->cluster) != 0)
+            continue;
+        if (known->has_ended && is_only_observed(roots))
+            s->owners[i].end = HF_SURVEY_OBSERVED;
+        if (known->is_run)
             continue;
         s->owners[i].is_led |= known->state == HF_SURVEY_RUNNING;
         if (known->is_ending)
@@ -318,7 +334,7 @@ static void take_known(struct hf_surveying *s, const struct hf_survey_known_job 
             d->cluster = hf_text_or(hf_surveying_text(s, known->cluster), "");
         if (strcmp(d->cluster, known->cluster) != 0)
             continue;
-        if (d->end == HF_SURVEY_DELETED && known->state == HF_SURVEY_RUNNING)
+        if (d->end >= HF_SURVEY_DELETED && known->state == HF_SURVEY_RUNNING)
             d->end = HF_SURVEY_MAY_RESUME;
         if (d->state == HF_SURVEY_SUSPENDED && known->state == HF_SURVEY_RUNNING)
             d->state = HF_SURVEY_RUNNING;
@@ -398,7 +414,8 @@ static enum hf_status identify_clusters(struct hf_surveying *s, struct hf_error 
         hf_gc_refs_init(&listed[end], HF_GC_REFS_MAX);
     for (size_t i = 0; status == HF_OK && i < s->owner_count; i++) {
         const char *id = hf_location_name(s->owners[i].roots.at[0].cluster);
-        if (s->owners[i].roots.at[0].kind != HF_ROOT_BORROWER)
+        if (s->owners[i].roots.at[0].kind != HF_ROOT_BORROWER &&
+            s->owners[i].end != HF_SURVEY_OBSERVED)
             status = hf_gc_refs_add(s->owners[i].may_run ? &running : &listed[s->owners[i].end],
                                     HF_BYTES_OF_STRING(id));
     }
@@ -451,6 +468,10 @@ enum hf_status hf_survey_identify(struct hf_surveying *s, struct hf_error *err)
             d->is.state = d->partner->is.state;
             d->is.holds = d->partner->is.holds;
         }
+    }
+    for (size_t i = 0; i < s->job_count; i++) {
+        if (s->jobs[i]->is.end == HF_SURVEY_OBSERVED)
+            s->jobs[i]->is.note = HF_SURVEY_OBSERVED_NOTE;
     }
     for (size_t i = 0; i < s->options->known_count; i++)
         take_result(s, &s->options->known[i]);

@@ -23,12 +23,13 @@ const char *hf_survey_application(const struct hf_survey_directory *d,
 
 bool hf_survey_has_ended(const struct hf_survey_directory *d)
 {
-    return d->state == HF_SURVEY_ENDED || (hf_survey_is_unlisted(d) && d->result[0] != '\0');
+    return d->state == HF_SURVEY_ENDED || d->end == HF_SURVEY_OBSERVED ||
+           (hf_survey_is_unlisted(d) && d->result[0] != '\0');
 }
 
 const char *hf_survey_state_of(const struct hf_survey_directory *d)
 {
-    if (d->end != HF_SURVEY_MAY_RESUME)
+    if (d->end == HF_SURVEY_ENDING || d->end == HF_SURVEY_DELETED)
         return d->end == HF_SURVEY_ENDING ? "ending" : "deleted";
     return d->kind == HF_SURVEY_SAVEPOINT || d->kind >= HF_SURVEY_TRASH
                ? NULL

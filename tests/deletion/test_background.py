@@ -63,6 +63,25 @@ class Observer(BackgroundWork):
         self.run_daemon_for(15 * MINUTE)
         self.assertEqual(self.observed(), ["returns", "runs"])
 
+    def test_usage_and_prune_explain_an_ended_job_that_only_its_history_keeps(self):
+        checkpoint = self.checkpoint(f"{self.cp1}/{self.job.id}", 1)
+        self.job.complete(1, path=self.uri(checkpoint))
+        self.flink.jobs[self.job.id] = self.job
+        self.start("orders")
+        self.run_until(lambda: self.metric("holdfast_observed_checkpoints_total") == 1, "the checkpoint")
+        self.job.state, self.job.ended_ms = "CANCELED", self.clock.now_ms()
+        self.run_until(lambda: "canceled" in self.holdfast("jobs").output, "the end of the job")
+        self.zookeeper.withdraw_rest_address("orders")
+        self.zookeeper.scale("orders", 0)
+        self.clock.advance(wall=2 * DAY)
+        self.assertRegex(self.holdfast("usage", self.uri(self.cp1), "--holdfast").output, rf"{self.job.id} +orders +ended")
+        prune = "prune", self.uri(self.cp1), "--older-than", "1d", "--holdfast", "--yes"
+        self.assertIn("`holdfast observed forget CLUSTER`", self.holdfast(*prune).output)
+        self.assert_intact(checkpoint)
+        self.prepare("observed", "forget", "orders", "--yes")
+        self.prepare(*prune)
+        self.assert_deleted(checkpoint)
+
     def test_recover_names_a_corrupt_result_of_a_polled_cluster(self):
         self.job.complete(1)
         self.flink.jobs[self.job.id] = self.job
