@@ -36,6 +36,8 @@ struct ha_path {
     bool borrows;
     /* Its time rules out a job that the store lacks. */
     bool is_settled;
+    /* Its time is known, and in no gap. */
+    bool is_outside_gaps;
 };
 
 static bool take_job(struct hf_bytes name, const char *prefix, struct ha_path *out)
@@ -186,13 +188,25 @@ static bool may_be_of_lost_job(const struct hf_stored_roots *stored, const struc
     return (stored->services.gaps.count > 0 || counts_while_recent(stored, ha)) && !ha->is_settled;
 }
 
+/* An application keeps its job ID when it is redeployed, so the store may know only an earlier run. */
+static bool may_be_of_lost_run(const struct hf_stored_roots *stored, const struct ha_path *ha)
+{
+    return stored->services.gaps.count > 0 && counts_while_recent(stored, ha) &&
+           !ha->is_outside_gaps;
+}
+
+static bool is_job_explained(const struct hf_stored_roots *stored, const struct ha_path *ha)
+{
+    return (ha->job[0] != '\0' && is_explained(stored, "job", ha->cluster, ha->job)) ||
+           (ha->kind <= OBJECTS && is_explained(stored, "ended", ha->cluster, ha->job));
+}
+
 static bool is_unexplained(const struct hf_stored_roots *stored, const struct ha_path *ha)
 {
     return stored->reads_ha && ha->kind != NOT_HA &&
            (may_be_of_lost_job(stored, ha) || !is_cluster_explained(stored, "running", ha)) &&
            !is_explained(stored, "file", "", ha->name) &&
-           (ha->job[0] == '\0' || !is_explained(stored, "job", ha->cluster, ha->job)) &&
-           (ha->kind > OBJECTS || !is_explained(stored, "ended", ha->cluster, ha->job));
+           (may_be_of_lost_run(stored, ha) || !is_job_explained(stored, ha));
 }
 
 bool hf_stored_ha_is_unexplained(const struct hf_stored_roots *stored, const char *path)
@@ -520,12 +534,13 @@ static bool check_time(struct hf_stored_roots *stored, const char *uri, struct h
     const uint64_t written_ms = status == HF_OK ? entry.modified_ms : 0;
     const uint64_t now_ms = hf_clock_wall_ms();
 
-    ha->is_settled = status == HF_NOT_FOUND;
+    ha->is_settled = ha->is_outside_gaps = status == HF_NOT_FOUND;
     if (ha->is_settled)
         return true;
     const uint64_t gap_ms = time_in_gap(&stored->services.gaps, written_ms);
     const bool is_recent =
         written_ms == 0 || written_ms > now_ms || now_ms - written_ms < stored->options.recent_ms;
+    ha->is_outside_gaps = gap_ms == 0;
     ha->is_settled = gap_ms == 0 && !(is_recent && counts_while_recent(stored, ha));
     stored->has_gap_files |= gap_ms != 0;
     return ha->kind != JARS || note_submission(stored, ha->job, gap_ms);

@@ -385,6 +385,15 @@ class DaemonRetention(Retention):
         self.assert_intact(savepoint)
         self.assert_deleted(checkpoint)
 
+    def test_a_job_that_was_redeployed_in_a_gap_keeps_its_restore_path_although_the_store_lists_its_id(self):
+        checkpoint, savepoint, copy = self.start_gap()
+        self.storage.write(f"{self.storage.ha_directory}/blue/checkpoints_{JOB_C}/checkpoint-7-0123456789ab-3-01234567",
+                           flink_format.completed_checkpoint(7, self.uri(savepoint), self.clock.now_ms(), True))
+        self.end_gap(copy)
+        self.prune()
+        self.assert_intact(savepoint)
+        self.assert_deleted(checkpoint)
+
     def test_a_backup_from_the_first_minute_of_a_store_shows_its_gap(self):
         store = self.restored_backup()
         self.clock.advance(wall=HOUR)
