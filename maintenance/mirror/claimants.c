@@ -163,7 +163,11 @@ enum hf_status hf_mirror_claimants_check_point(struct hf_mirror_claimants *c,
     struct hf_mirror_search *search;
     const enum hf_status status = search_around(c, series, directory, &search, err);
 
-    return status == HF_OK ? check_starting_jobs(search->stored, series, point, err) : status;
+    if (status != HF_OK)
+        return status;
+    const char *failure = hf_stored_roots_failure(search->stored);
+    return failure != NULL ? hf_error_set(err, HF_UNAVAILABLE, "%s", failure)
+                           : check_starting_jobs(search->stored, series, point, err);
 }
 
 /* A checkpoint cannot reference a file that was copied later. Another team's archived checkpoints therefore

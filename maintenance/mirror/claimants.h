@@ -39,7 +39,8 @@ HF_MUST_USE enum hf_status hf_mirror_claimants_search(struct hf_mirror_claimants
                                                       const char *directory,
                                                       struct hf_mirror_search **out,
                                                       struct hf_error *err);
-/* The same search, before `point` is deleted. HF_UNAVAILABLE is returned if a job has started from it. */
+/* The same search, before `point` is deleted. HF_UNAVAILABLE is returned if a job has started from it,
+ * or if the storage has failed to return a file that may show such a job. */
 HF_MUST_USE enum hf_status hf_mirror_claimants_check_point(struct hf_mirror_claimants *claimants,
                                                            const struct hf_mirror_series *series,
                                                            const char *directory,

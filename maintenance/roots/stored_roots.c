@@ -551,7 +551,7 @@ enum hf_status hf_stored_roots_check_borrowers(struct hf_stored_roots *stored, c
         hf_stored_roots_repeat(stored);
     const char *cluster = cluster_in(stored, stored->borrowed, checkpoint);
     const char *unreached = hf_text_or(json_string_value(json_object_get(stored->unreached, job)),
-                                       json_string_value(json_object_get(stored->unreached, "")));
+                                       hf_stored_roots_failure(stored));
     if (cluster != NULL)
         return hf_error_set(
             err, HF_CONFLICT,
@@ -561,6 +561,11 @@ enum hf_status hf_stored_roots_check_borrowers(struct hf_stored_roots *stored, c
             "source",
             cluster, cluster);
     return unreached == NULL ? HF_OK : hf_error_set(err, HF_UNAVAILABLE, "%s", unreached);
+}
+
+const char *hf_stored_roots_failure(const struct hf_stored_roots *stored)
+{
+    return json_string_value(json_object_get(stored->unreached, ""));
 }
 
 const char *hf_stored_roots_unreached(const struct hf_stored_roots *stored, const char *lender)

@@ -150,6 +150,8 @@ HF_MUST_USE enum hf_status hf_stored_roots_check_borrowers(struct hf_stored_root
                                                            struct hf_error *err);
 /* {URI: cluster ID} of all directories that such HA files point to. It is borrowed. */
 json_t *hf_stored_roots_pointers(const struct hf_stored_roots *stored);
+/* Why files that may show any starting job were not read, or NULL. A corrupt file is no failure. */
+const char *hf_stored_roots_failure(const struct hf_stored_roots *stored);
 /* Why a directory to which a note of `lender` leads was not read, or NULL. */
 const char *hf_stored_roots_unreached(const struct hf_stored_roots *stored, const char *lender);
 /* {path: cluster ID} of the checkpoints that such clusters retain. If an HA file was not read, it also has

@@ -17,7 +17,7 @@ from tests.deletion.scenario import FIXED_ID, JOB_A, JOB_B, PluginJob, Scenario
 from tests.deletion.storage import Storage, read
 from tests.gc.test_copy import merged_metadata
 from tests.lib.failure import require
-from tests.lib.fake_s3 import ACCESS_DENIED, FakeS3, operation_of, source_of, target_of
+from tests.lib.fake_s3 import ACCESS_DENIED, FakeS3, error, operation_of, source_of, target_of
 
 
 class MirrorScenario(Scenario):
@@ -616,6 +616,17 @@ class JobsFromMirrors(MirrorScenario):
             self.storage.remove(handle)
             self.mirrored(4)
             self.assertEqual(self.numbers(), [4])
+
+    def test_a_restore_point_remains_while_the_storage_fails_to_return_an_ha_file(self):
+        self.reset(in_bucket=True)
+        point, server = self.mirrored(1, self.shared()), self.sandbox.bucket.server
+        self.storage.write(f"{self.storage.ha_directory}/standby/completedCheckpoint0123456789ab", flink_format.completed_checkpoint(1, self.uri(point), self.clock.now_ms(), True))
+        self.addCleanup(setattr, server, "before_request", None)
+        server.before_request = lambda request: error(400, "InvalidRequest", "A fault.") if request.path.endswith("0123456789ab") else None
+        self.complete(2)
+        code = self.holdfast(*self.line()).code
+        self.assertEqual((code, self.numbers()), (8, [1, 2]))
+        self.assert_intact(point)
 
     def test_the_suggested_command_releases_the_files_of_a_deleted_cluster(self):
         self.has_grace_period = True
