@@ -178,7 +178,10 @@ int hf_cli_survey_end(const struct hf_survey *survey)
     if (survey->has_gap_files)
         hf_cli_warn(
             "HA files show jobs that the daemon's store may lack, as after a restore. Submit "
-            "those jobs or copy their snapshots before you remove any HA files");
+            "those jobs or copy their snapshots before you remove any HA files. Then run `holdfast "
+            "gc run --ha-folder DIR --holdfast --sole` 30 days after the daemon's start, or at "
+            "once "
+            "with --ended-cluster ID for a cluster that has ended");
     if (survey->skipped == 0)
         return 0;
     if (survey->skipped == 1)

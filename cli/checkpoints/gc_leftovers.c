@@ -351,7 +351,6 @@ static enum hf_status take_settings(struct hf_cli *cli, struct hf_storage_dir_se
     *s = (struct hf_storage_dir_settings){
         .now_ms = hf_clock_wall_ms(), /* before HA metadata is read */
         .min_age_ms = hf_gc_min_age(cli, 24ull * HOUR),
-        .gap_age_ms = hf_cli_number_or(cli->opt.savepoints_older_than, 0),
         .looked = cli->opt.holdfast || hf_ha_sources_given(cli),
         .sole = cli->opt.sole,
     };
@@ -370,8 +369,8 @@ static enum hf_status take_settings(struct hf_cli *cli, struct hf_storage_dir_se
 }
 
 /* Any failure ends it: metadata that was not read names files that are needed. */
-struct hf_gc_target *hf_gc_find_leftovers(struct hf_cli *cli, bool expires_jobs,
-                                          struct hf_storage_dir **out_dir, struct hf_error *err)
+struct hf_gc_target *hf_gc_find_leftovers(struct hf_cli *cli, struct hf_storage_dir **out_dir,
+                                          struct hf_error *err)
 {
     struct hf_storage_dir_settings settings;
     struct finding f = {.cli = cli, .target = hf_gc_target_new()};
@@ -385,7 +384,6 @@ struct hf_gc_target *hf_gc_find_leftovers(struct hf_cli *cli, bool expires_jobs,
     if (status == HF_OK && cli->opt.ended_cluster != NULL)
         status = take_ended(&f, cli->opt.ended_cluster, err);
     settings.ended = f.ended;
-    settings.expires_jobs = expires_jobs;
     if (status == HF_OK)
         status = read_sources(&f, &settings, err);
     hf_gc_refs_release(&f.known);

@@ -13,7 +13,7 @@
  * hf_gc_target_free, *out_dir for hf_storage_dir_free. NULL: it failed, err
  * says why, and *out_dir is not set. With one source that cannot be read it
  * always fails, as a file that only this source names would look left over. */
-struct hf_gc_target *hf_gc_find_leftovers(struct hf_cli *cli, bool expires_jobs,
-                                          struct hf_storage_dir **out_dir, struct hf_error *err);
+struct hf_gc_target *hf_gc_find_leftovers(struct hf_cli *cli, struct hf_storage_dir **out_dir,
+                                          struct hf_error *err);
 
 #endif

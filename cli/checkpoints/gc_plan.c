@@ -302,9 +302,8 @@ bool hf_gc_cli_plan_find(struct hf_gc_cli_plan *p, struct hf_cli *cli,
 {
     hf_gc_cli_plan_init(p, cli, NULL);
     p->scope = scope;
-    p->plan.target = scope->ha_folder != NULL
-                         ? hf_gc_find_leftovers(cli, scope->expires_jobs, &p->plan.leftovers, err)
-                         : hf_gc_find(cli, scope, &p->evidence, err);
+    p->plan.target = scope->ha_folder != NULL ? hf_gc_find_leftovers(cli, &p->plan.leftovers, err)
+                                              : hf_gc_find(cli, scope, &p->evidence, err);
     if (p->plan.target == NULL)
         hf_gc_evidence_release(&p->evidence);
     else if (p->evidence.roots.source_count > 0)

@@ -14,8 +14,6 @@ struct hf_gc_scope {
     /* The checkpoint directory that contains the jobs' directories. */
     const char *folder;
     const char *ha_folder;
-    /* With `ha_folder`: it is part of a run that has a retention for jobs. */
-    bool expires_jobs;
     char job_storage[HF_CLI_JOB_SIZE];
     char folder_storage[HF_GC_FILES_PATH_MAX];
 };

@@ -19,7 +19,7 @@ static enum hf_status on_judged(void *reasons, size_t root, const struct hf_gc_e
 static enum hf_status judge_storage_dir(const struct hf_cli *cli, const char *uri, json_t *reasons,
                                         struct hf_error *err)
 {
-    const struct hf_gc_scope scope = {.ha_folder = uri, .expires_jobs = cli->opt.older_than.given};
+    const struct hf_gc_scope scope = {.ha_folder = uri};
     struct hf_cli for_directory = *cli;
     struct hf_gc_cli_plan p;
 

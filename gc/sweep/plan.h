@@ -113,7 +113,8 @@ enum hf_gc_verdict { HF_GC_KEEP, HF_GC_DELETE, HF_GC_UNCERTAIN };
     X(UNNAMED, DELETE, "not referenced by any checkpoint")                                         \
     X(EMPTY, DELETE, "an empty directory")                                                         \
     X(EXPIRED, DELETE, "older than the retention period")                                          \
-    X(HA_GAP, UNCERTAIN, "the daemon's store may lack its job; `prune --older-than` expires it")
+    X(HA_GAP, UNCERTAIN,                                                                           \
+      "the daemon's store may lack its job; needs --ended-cluster, or --sole after 30 days")
 /* clang-format on */
 
 enum hf_gc_reason {

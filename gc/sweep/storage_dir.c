@@ -528,10 +528,10 @@ enum hf_gc_reason hf_storage_dir_judge(const struct hf_storage_dir *dir,
         return HF_GC_NO_TIME;
     const uint64_t start_ms = hf_store_gaps_age_start(&s->gaps, file->modified_ms, s->now_ms);
     const bool is_from_gap = start_ms != file->modified_ms;
-    if (is_from_gap && !s->expires_jobs && !is_ended(dir, place.cluster) &&
+    if (is_from_gap && !is_ended(dir, place.cluster) &&
         !(s->sole && s->now_ms >= start_ms + HF_STORAGE_DIR_SOLE_GAP_MS))
         return HF_GC_HA_GAP;
-    if (!is_old(s, start_ms) || (is_from_gap && s->now_ms - start_ms < s->gap_age_ms))
+    if (!is_old(s, start_ms))
         return HF_GC_HA_YOUNG;
     /* Blobs of no job cannot be told apart by job ids: the cluster may still serve them. */
     if (place.form == FORM_BLOB && place.id.size == 0 && sure != HF_GC_HA_ENDED)

@@ -46,12 +46,9 @@ struct hf_storage_dir_settings {
     uint64_t now_ms;
     /* Longer than HA metadata takes to name a new file, clocks included. */
     uint64_t min_age_ms;
-    /* The age of a file from one of these periods counts from its end. */
+    /* The age of a file from one of these periods counts from its end. Such a file keeps the snapshots that its
+     * job may need, also in other runs and in mirrors, so it is deleted only with `ended` or `sole`. */
     struct hf_store_gaps gaps;
-    /* Such a file keeps the snapshots that its job may need. Unless its cluster is `ended`, it is therefore
-     * deleted only with `sole` or if the run expires jobs, and only once it also has `gap_age_ms`. */
-    bool expires_jobs;
-    uint64_t gap_age_ms;
     /* HA metadata was read at all. False keeps every file. */
     bool looked;
     /* Some HA metadata could not be read, such as that of another namespace, which may have

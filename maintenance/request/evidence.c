@@ -22,6 +22,7 @@ enum hf_status hf_gc_evidence_prepare(struct hf_gc_evidence *evidence, const cha
             hf_stored_roots_new(&(struct hf_stored_options){.storages = &evidence->storages,
                                                             .cache = evidence->cache,
                                                             .registrations = registrations,
+                                                            .recent_ms = HF_STORED_LOST_JOB_MS,
                                                             .is_shared = evidence->is_shared});
     return evidence->stored != NULL ? HF_OK : hf_error_set(err, HF_NO_MEMORY, "out of memory");
 }

@@ -480,6 +480,22 @@ json_t *hf_stored_roots_submitted_in_gaps(const struct hf_stored_roots *stored)
     return stored->submitted;
 }
 
+uint64_t hf_stored_roots_lost_until_ms(const struct hf_stored_roots *stored, uint64_t now_ms)
+{
+    const struct hf_store_gaps *gaps = &stored->services.gaps;
+    uint64_t latest_ms = hf_store_gaps_restored_ms(gaps, now_ms);
+    const char *job;
+    json_t *time;
+
+    json_object_foreach(stored->submitted, job, time)
+    {
+        const uint64_t ms =
+            hf_store_gaps_age_start(gaps, (uint64_t)json_integer_value(time), now_ms);
+        latest_ms = ms > latest_ms ? ms : latest_ms;
+    }
+    return latest_ms;
+}
+
 bool hf_stored_roots_has_gap_files(const struct hf_stored_roots *stored)
 {
     return stored->has_gap_files;
@@ -556,9 +572,9 @@ enum hf_status hf_stored_roots_check_borrowers(struct hf_stored_roots *stored, c
         return hf_error_set(
             err, HF_CONFLICT,
             "a job of cluster %.100s may start from this checkpoint, according to HA files that no "
-            "named HA service explains. Name its service. If the cluster has ended, first delete "
+            "named HA service explains. Name its service. If the job has ended, first delete "
             "its files with `holdfast gc run --ha-folder DIR --ended-cluster %.100s` and an HA "
-            "source",
+            "source. Omit --ended-cluster if the cluster still runs",
             cluster, cluster);
     return unreached == NULL ? HF_OK : hf_error_set(err, HF_UNAVAILABLE, "%s", unreached);
 }

@@ -11,6 +11,9 @@
 #include "gc/sweep/checkpoints.h"
 #include "maintenance/roots/references.h"
 
+/* How long a job that the metadata store may lack is protected if the run has no retention of its own. */
+enum { HF_STORED_LOST_JOB_MS = 7 * 24 * 60 * 60 * 1000 };
+
 struct hf_stored_roots;
 
 struct hf_stored_options {
@@ -137,6 +140,9 @@ const char *hf_stored_roots_unexplained(const struct hf_stored_roots *stored, co
                                         bool counts_objects);
 /* {job ID: time of its newest JAR} of the unexplained JARs from a gap (gc/store_gaps.h). It is borrowed. */
 json_t *hf_stored_roots_submitted_in_gaps(const struct hf_stored_roots *stored);
+/* The end of the latest gap in which a job may have started from any snapshot, according to such JARs or to a
+ * restore of the store. 0: there is none. */
+uint64_t hf_stored_roots_lost_until_ms(const struct hf_stored_roots *stored, uint64_t now_ms);
 /* Whether such JARs, or a job graph or checkpoint object from a gap, were found. */
 bool hf_stored_roots_has_gap_files(const struct hf_stored_roots *stored);
 /* The ID of such a cluster whose HA files point to this checkpoint's directory. NULL: none. */

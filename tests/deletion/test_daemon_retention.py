@@ -2,6 +2,7 @@
 import glob
 import json
 import os
+import re
 import shutil
 import signal
 import subprocess
@@ -322,17 +323,35 @@ class DaemonRetention(Retention):
         self.prepare("prune", self.uri(self.storage.root), "--holdfast", "--yes")
         self.assert_exist(jar)
 
-    def test_the_jars_from_a_gap_remain_for_the_retention_of_savepoints(self):
-        _, savepoint, copy = self.start_gap()
-        jar = self.jar("blue", f"job_{JOB_B}")
-        self.end_gap(copy)
-        for days in 3, 26:
-            self.clock.advance(wall=days * DAY)
-            self.prepare("prune", self.uri(self.storage.root), "--older-than", "1d", "--savepoints-older-than", "30d", "--holdfast", "--yes")
-            self.assert_exist(jar)
-            self.assert_intact(savepoint)
+    def test_a_short_retention_does_not_end_the_protection_for_a_longer_one(self):
+        """The job is shown by its JAR, by Flink's job graph, or by a checkpoint object of the plugin."""
+        for name in f"blob/job_{JOB_B}/blob_p-1", "submittedJobGraph0123456789ab", f"checkpoints_{JOB_B}/checkpoint-1-0123456789ab-3-01234567":
+            _, savepoint, copy = self.start_gap()
+            evidence = f"{self.storage.ha_directory}/blue/{name}"
+            self.storage.write(evidence, flink_format.job_graph("orders", claims=self.uri(savepoint)) if "Graph" in name
+                               else flink_format.completed_checkpoint(1, self.uri(savepoint), self.clock.now_ms(), True))
+            self.storage.snapshot()
+            self.end_gap(copy)
+            for days in 3, 40:
+                self.clock.advance(wall=days * DAY)
+                for retention in ("--older-than", "1d"), ("--savepoints-older-than", "45d"):
+                    self.prepare("prune", self.uri(self.storage.root), *retention, "--holdfast", "--yes")
+                self.assert_exist(evidence)
+                self.assert_intact(savepoint)
 
-    def test_only_a_retention_for_jobs_or_an_ended_cluster_removes_ha_files_from_a_gap(self):
+    def test_an_explicit_deletion_keeps_the_restore_path_of_a_job_that_the_store_lacks(self):
+        """Cluster blue runs. The copy either shows no gap, or lists an earlier run of the job."""
+        for job in JOB_B, JOB_C:
+            checkpoint, _, copy = self.start_gap()
+            self.storage.write(f"{self.storage.ha_directory}/blue/checkpoints_{job}/checkpoint-7-0123456789ab-3-01234567",
+                               flink_format.completed_checkpoint(7, self.uri(checkpoint), self.clock.now_ms(), True))
+            self.storage.snapshot()
+            if job == JOB_C:
+                self.end_gap(copy)
+            self.assertEqual(self.attempt("checkpoints", "delete", self.uri(checkpoint), "--ended", "--holdfast").code, 5)
+            self.assert_intact(checkpoint)
+
+    def test_only_a_declaration_removes_ha_files_from_a_gap(self):
         _, savepoint, copy = self.start_gap()
         running, ended = self.jar("blue", f"job_{JOB_B}"), self.jar("green", f"job_{JOB_B}")
         self.end_gap(copy)
@@ -420,8 +439,10 @@ class DaemonRetention(Retention):
         self.assert_exist(jar)
         self.assert_deleted(leftover)
         self.clock.advance(wall=31 * DAY)
-        self.prune()
-        self.assert_deleted(jar, earlier)
+        suggested = re.search(r"`holdfast (gc run [^`]*--sole)`", self.prune().output)
+        self.assert_deleted(earlier)
+        self.prepare(*suggested[1].replace("DIR", self.storage.ha_directory).split(), "--yes")
+        self.assert_deleted(jar)
         self.prune()
         self.assert_deleted(imported)
 
