@@ -1,4 +1,5 @@
 /* `holdfast checkpoints mirror`: the command line of maintenance/mirror/mirror.h. */
+#include "base/date.h"
 #include "base/quantity.h"
 #include "base/text.h"
 #include "base/uri.h"
@@ -28,6 +29,7 @@ struct mirroring {
     uint64_t reported; /* as in struct hf_cli_mirrored, for the search */
     /* The omission of the search for restored jobs that was last reported. */
     struct hf_stored_extent extent;
+    uint64_t postponed_until_ms; /* as last reported */
 };
 
 static bool on_progress(void *arg, uint64_t bytes, uint64_t total)
@@ -95,6 +97,19 @@ static void print_job(const struct hf_cli *cli, const json_t *job, long long id)
         hf_cli_print(cli->out, "The newest restore point is %s\n", path);
 }
 
+static void warn_of_postponement(struct mirroring *m, uint64_t until_ms)
+{
+    char until[32];
+
+    if (until_ms == 0 || until_ms == m->postponed_until_ms)
+        return;
+    m->postponed_until_ms = until_ms;
+    hf_cli_warn(
+        "earlier restore points and their files are kept until %s, because the daemon's store "
+        "may lack jobs that use them, as after a restore. Submit those jobs before then",
+        hf_date_text(until_ms, HF_DATE_RFC3339, until, sizeof until));
+}
+
 /* Returns the job's failure. A directory without a checkpoint has none, and adds no entry. */
 static enum hf_status report_job(struct mirroring *m, size_t index, json_t *entries)
 {
@@ -121,9 +136,11 @@ static enum hf_status report_job(struct mirroring *m, size_t index, json_t *entr
     report_problem(&err, &mirrored->reported);
     if (status == HF_OK && work->has_garbage && !m->cli->opt.follow)
         hf_cli_warn(
-            "the HA services answer slowly, so expired files in the mirror of %s were left for the "
+            "the HA services or the storage answer slowly, so expired files in the mirror of %s "
+            "were left for the "
             "next run",
             job.directory);
+    warn_of_postponement(m, work->postponed_until_ms);
     if (work->doubt.status == HF_CONFLICT && work->has_published && !mirrored->has_doubted)
         hf_cli_warn("%s", work->doubt.text);
     mirrored->has_doubted |= work->doubt.status == HF_CONFLICT && work->has_published;

@@ -10,8 +10,10 @@
 
 /* Between the clocks of the source's storage and the mirror's. */
 enum { CLOCK_SKEW_MS = 60 * 60 * 1000 };
-/* See hf_stored_options.recent_ms. */
-enum { RECENT_MS = 7 * 24 * 60 * 60 * 1000 };
+/* Between the clocks of a JobManager and the storage, beyond the time that a copy and a restore take. */
+enum { POINT_SKEW_MS = 60 * 1000 };
+/* On average, searches before HF_MIRROR_CLAIMANTS_MS has passed take a hundredth of the time. */
+enum { RENEW_FACTOR = 100 };
 
 static void on_unread(void *arg, uint64_t modified_ms, const struct hf_error *why)
 {
@@ -37,13 +39,15 @@ static enum hf_status search_begin(struct hf_mirror_claimants *c, struct hf_mirr
     const char *job;
     json_t *value;
 
+    search->began_at = hf_clock_now_ms();
+    search->began_ms = hf_clock_wall_ms();
     search->stored =
         hf_stored_roots_new(&(struct hf_stored_options){.storages = c->storages,
                                                         .cache = c->cache,
                                                         .has_no_misplaced_files = true,
                                                         .registrations = c->registrations,
                                                         .is_shared = true,
-                                                        .recent_ms = RECENT_MS,
+                                                        .recent_ms = HF_STORED_LOST_JOB_MS,
                                                         .on_unread = on_unread,
                                                         .arg = search});
     enum hf_status status = search->stored != NULL
@@ -59,9 +63,31 @@ static enum hf_status search_begin(struct hf_mirror_claimants *c, struct hf_mirr
     return status;
 }
 
-/* The recent search of the directory's storage, or an empty one in the place of the oldest. */
+/* Saves up the time for one slow search, or for several quick ones. */
+static uint64_t next_due_at(const struct hf_mirror_search *search)
+{
+    const uint64_t cost_ms = RENEW_FACTOR * search->spent_ms;
+    const uint64_t earliest =
+        search->began_at > HF_MIRROR_CLAIMANTS_MS ? search->began_at - HF_MIRROR_CLAIMANTS_MS : 0;
+
+    return (search->due_at > earliest ? search->due_at : earliest) +
+           (cost_ms < HF_MIRROR_CLAIMANTS_MS ? cost_ms : HF_MIRROR_CLAIMANTS_MS);
+}
+
+/* Drops the results, but not the time that they have cost. */
+static void search_expire(struct hf_mirror_search *search)
+{
+    struct hf_mirror_search next = {.due_at = next_due_at(search), .began_at = search->began_at};
+
+    memcpy(next.storage, search->storage, sizeof next.storage);
+    search_release(search);
+    *search = next;
+}
+
+/* The search of the directory's storage, or an empty one in the place of the oldest. */
 static struct hf_mirror_search *search_of(struct hf_mirror_claimants *c, const char *directory)
 {
+    const uint64_t now = hf_clock_now_ms();
     const uint64_t now_ms = hf_clock_wall_ms();
     struct hf_mirror_search *oldest = c->searches;
     char storage[sizeof oldest->storage];
@@ -70,15 +96,17 @@ static struct hf_mirror_search *search_of(struct hf_mirror_claimants *c, const c
         snprintf(storage, sizeof storage, "/");
     for (struct hf_mirror_search *s = c->searches; s < c->searches + HF_COUNT_OF(c->searches);
          s++) {
-        if (now_ms < s->began_ms || now_ms - s->began_ms >= HF_MIRROR_CLAIMANTS_MS)
-            search_release(s);
+        /* The monotonic clock stops while a host is suspended. */
+        const uint64_t reused_ms = s->spent_ms + HF_MIRROR_CLAIMANTS_MS;
+        if (s->stored != NULL &&
+            (now - s->began_at >= reused_ms || now_ms - s->began_ms >= reused_ms))
+            search_expire(s);
         if (strcmp(s->storage, storage) == 0)
             return s;
-        oldest = s->began_ms < oldest->began_ms ? s : oldest;
+        oldest = s->began_at < oldest->began_at ? s : oldest;
     }
     search_release(oldest);
     memcpy(oldest->storage, storage, sizeof storage);
-    oldest->began_ms = now_ms;
     return oldest;
 }
 
@@ -106,9 +134,10 @@ static enum hf_status check_starting_jobs(const struct hf_stored_roots *stored,
             return hf_error_set(
                 err, HF_UNAVAILABLE,
                 "a job of the cluster %.60s was restored from the expired restore point %.64s, and "
-                "may use its files. If that cluster no longer exists, delete its HA files with "
-                "`holdfast gc run --ha-folder DIR --ended-cluster %.60s --holdfast` once they are "
-                "a day old. For other HA services, use --kubernetes -A or --zookeeper, and --apply",
+                "may use its files. If the job has ended, delete its day-old HA files with "
+                "`holdfast gc run --ha-folder DIR --ended-cluster %.60s --holdfast`. Omit "
+                "--ended-cluster if the cluster runs. For other HA services, use --kubernetes -A "
+                "or --zookeeper, and --apply",
                 json_string_value(cluster), name, json_string_value(cluster));
     }
     return HF_OK;
@@ -129,18 +158,19 @@ static enum hf_status search_around_link(const struct hf_mirror_claimants *c,
     return hf_stored_roots_search(stored, parent, HF_STORED_JOBS, err);
 }
 
-static enum hf_status search_around(struct hf_mirror_claimants *c,
+static enum hf_status search_around(struct hf_mirror_claimants *c, struct hf_mirror_search *search,
                                     const struct hf_mirror_series *series, const char *directory,
-                                    struct hf_mirror_search **out, struct hf_error *err)
+                                    struct hf_error *err)
 {
-    struct hf_mirror_search *search = search_of(c, directory);
+    const uint64_t begin = hf_clock_now_ms();
     enum hf_status status = search->stored == NULL ? search_begin(c, search, err) : HF_OK;
 
-    if (status == HF_OK)
-        status = hf_stored_roots_search(search->stored, directory, HF_STORED_JOB, err);
+    if (status != HF_OK)
+        return status;
+    status = hf_stored_roots_search(search->stored, directory, HF_STORED_JOB, err);
     if (status == HF_OK && hf_uri_local_path(c->mirror) != NULL)
         status = search_around_link(c, search->stored, series, err);
-    *out = search;
+    search->spent_ms += hf_clock_now_ms() - begin;
     return status;
 }
 
@@ -149,25 +179,50 @@ enum hf_status hf_mirror_claimants_search(struct hf_mirror_claimants *c,
                                           const char *directory, struct hf_mirror_search **out,
                                           struct hf_error *err)
 {
-    const enum hf_status status = search_around(c, series, directory, out, err);
+    *out = search_of(c, directory);
+    const enum hf_status status = search_around(c, *out, series, directory, err);
 
     return status == HF_OK ? check_starting_jobs((*out)->stored, series, NULL, err) : status;
 }
 
-enum hf_status hf_mirror_claimants_check_point(struct hf_mirror_claimants *c,
-                                               const struct hf_mirror_series *series,
-                                               const char *directory,
-                                               const struct hf_mirror_point *point,
-                                               struct hf_error *err)
+enum hf_status hf_mirror_claimants_renew(struct hf_mirror_claimants *c,
+                                         const struct hf_mirror_series *series,
+                                         const char *directory, struct hf_mirror_search **out,
+                                         bool *out_is_new, struct hf_error *err)
 {
-    struct hf_mirror_search *search;
-    const enum hf_status status = search_around(c, series, directory, &search, err);
+    struct hf_mirror_search *search = *out = search_of(c, directory);
 
-    if (status != HF_OK)
-        return status;
-    const char *failure = hf_stored_roots_failure(search->stored);
-    return failure != NULL ? hf_error_set(err, HF_UNAVAILABLE, "%s", failure)
-                           : check_starting_jobs(search->stored, series, point, err);
+    if (search->stored != NULL && next_due_at(search) < hf_clock_now_ms() &&
+        !HF_MUTANT(mirror_reuses_its_search))
+        search_expire(search);
+    *out_is_new = search->stored == NULL || HF_MUTANT(mirror_reuses_its_search);
+    const enum hf_status status = search_around(c, search, series, directory, err);
+    const char *failure = status == HF_OK ? hf_stored_roots_failure(search->stored) : NULL;
+    return failure != NULL ? hf_error_set(err, HF_UNAVAILABLE, "%s", failure) : status;
+}
+
+enum hf_status hf_mirror_search_check_point(const struct hf_mirror_search *search,
+                                            const struct hf_mirror_series *series,
+                                            const struct hf_mirror_point *point,
+                                            struct hf_error *err)
+{
+    const char *unread = hf_stored_roots_unread(search->stored);
+
+    if (unread != NULL && hf_mirror_point_time(point) <= search->unread_ms + POINT_SKEW_MS)
+        return hf_error_set(err, HF_UNAVAILABLE, "%s", unread);
+    return check_starting_jobs(search->stored, series, point, err);
+}
+
+uint64_t hf_mirror_search_kept_until(const struct hf_mirror_search *search, uint64_t written_ms)
+{
+    const uint64_t now_ms = hf_clock_wall_ms();
+    const uint64_t lost_ms = hf_stored_roots_lost_until_ms(search->stored, now_ms);
+    const uint64_t until_ms = lost_ms + HF_STORED_LOST_JOB_MS;
+
+    return lost_ms != 0 && written_ms <= lost_ms && now_ms < until_ms &&
+                   !HF_MUTANT(mirror_ignores_store_gaps)
+               ? until_ms
+               : 0;
 }
 
 /* A checkpoint cannot reference a file that was copied later. Another team's archived checkpoints therefore

@@ -1,6 +1,6 @@
 /* maintenance/mirror/claimants.h: the jobs on the source's storage that use a mirror's files, although no
  * HA source lists them. The search is wide, so it runs only when a restore point expires or the grace period of
- * shared files has ended, and serves all jobs on that storage for HF_MIRROR_CLAIMANTS_MS. */
+ * shared files has ended, and serves all jobs on that storage for up to HF_MIRROR_CLAIMANTS_MS. */
 #ifndef HF_MAINTENANCE_MIRROR_CLAIMANTS_H
 #define HF_MAINTENANCE_MIRROR_CLAIMANTS_H
 
@@ -25,6 +25,10 @@ struct hf_mirror_claimants {
         struct hf_stored_roots *stored;
         char storage[320];
         uint64_t began_ms;
+        uint64_t began_at; /* monotonic */
+        uint64_t spent_ms;
+        /* Until then, the earlier searches have used up their share of the time. */
+        uint64_t due_at;
         /* The latest checkpoint that could not be read, such as an archived one. */
         uint64_t unread_ms;
         struct hf_error unread;
@@ -39,16 +43,27 @@ HF_MUST_USE enum hf_status hf_mirror_claimants_search(struct hf_mirror_claimants
                                                       const char *directory,
                                                       struct hf_mirror_search **out,
                                                       struct hf_error *err);
-/* The same search, before `point` is deleted. HF_UNAVAILABLE is returned if a job has started from it,
- * or if the storage has failed to return a file that may show such a job. */
-HF_MUST_USE enum hf_status hf_mirror_claimants_check_point(struct hf_mirror_claimants *claimants,
-                                                           const struct hf_mirror_series *series,
-                                                           const char *directory,
-                                                           const struct hf_mirror_point *point,
-                                                           struct hf_error *err);
+/* The same search, before restore points are deleted. It is repeated first, unless searches have used up their
+ * share of the time; `*out_is_new` is then false. HF_UNAVAILABLE is also returned if the storage has failed to
+ * return a file that may show a starting job. */
+HF_MUST_USE enum hf_status hf_mirror_claimants_renew(struct hf_mirror_claimants *claimants,
+                                                     const struct hf_mirror_series *series,
+                                                     const char *directory,
+                                                     struct hf_mirror_search **out,
+                                                     bool *out_is_new, struct hf_error *err);
+/* The next call searches again, whatever that costs. */
+void hf_mirror_claimants_release(struct hf_mirror_claimants *claimants);
+
+/* HF_UNAVAILABLE: a job has started from `point`, or may have. */
+HF_MUST_USE enum hf_status hf_mirror_search_check_point(const struct hf_mirror_search *search,
+                                                        const struct hf_mirror_series *series,
+                                                        const struct hf_mirror_point *point,
+                                                        struct hf_error *err);
+/* A job that an old copy of the daemon's store lacks may use whatever the mirror had when the daemon started
+ * (gc/store_gaps.h). Returns until when something that was written at this time is kept for such a job, or 0. */
+uint64_t hf_mirror_search_kept_until(const struct hf_mirror_search *search, uint64_t written_ms);
 /* The result is valid until the next search. */
 struct hf_need hf_mirror_search_find(const struct hf_mirror_search *search,
                                      const struct hf_mirror_series *series, const char *name);
-void hf_mirror_claimants_release(struct hf_mirror_claimants *claimants);
 
 #endif

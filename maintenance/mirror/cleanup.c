@@ -31,7 +31,7 @@ struct cleaning {
     bool is_outrun;
     /* The roots are older than the deletion of restore points in this cleanup. */
     bool keeps_expired_files;
-    /* They are older than the expiry of a restore point. */
+    /* They or the search of the storage are older than the expiry of a restore point. */
     bool keeps_expired_points;
 };
 
@@ -147,7 +147,7 @@ static bool find_expired(const struct hf_mirror_series *s,
 {
     struct newer newer = {.digest = ""};
     const struct hf_mirror_point *rival = hf_mirror_series_rival(s);
-    bool has_visible = false;
+    bool is_found = false;
 
     for (size_t i = s->point_count; i-- > 0;) {
         const struct hf_mirror_point *point = &s->points[i];
@@ -155,10 +155,10 @@ static bool find_expired(const struct hf_mirror_series *s,
         if (!is_expired[i] || !point->is_visible || point->state == HF_POINT_DAMAGED)
             continue;
         for (size_t k = 0; k < s->file_count; k++)
-            is_common[k] = (is_common[k] || !has_visible) && hf_mirror_point_has(point, k);
-        has_visible = true;
+            is_common[k] = (is_common[k] || !is_found) && hf_mirror_point_has(point, k);
+        is_found = true;
     }
-    return has_visible;
+    return is_found;
 }
 
 /* The last restorable point must not expire. A fault in a file that an expired one has too does not
@@ -183,51 +183,101 @@ static enum hf_status choose_expired(struct cleaning *c,
     return status;
 }
 
-/* A job may have been restored since the roots were loaded. If the sources cannot be read again yet, only
- * the restore points are deleted that had expired before the last read. */
-static void await_roots(struct cleaning *c, const struct hf_mirror_job *job,
-                        const struct hf_mirror_retention *retention, struct hf_mirror_state *state,
-                        bool *is_expired)
+static bool has_visible(const struct hf_mirror_series *s, const bool *is_expired)
+{
+    for (size_t i = 0; i < s->point_count; i++) {
+        if (is_expired[i] && s->points[i].is_visible)
+            return true;
+    }
+    return false;
+}
+
+static bool is_postponed(struct cleaning *c, const struct hf_mirror_search *search,
+                         uint64_t written_ms)
+{
+    const uint64_t until_ms = hf_mirror_search_kept_until(search, written_ms);
+
+    if (until_ms != 0)
+        c->work->postponed_until_ms = until_ms;
+    return until_ms != 0;
+}
+
+static void note_omission(struct cleaning *c, const struct hf_mirror_search *search)
+{
+    hf_text_copy(c->work->not_searched, sizeof c->work->not_searched,
+                 hf_stored_roots_extent(search->stored)->left_out);
+}
+
+/* A job that no source lists needs the whole restore point until its first checkpoint. Returns the monotonic time at
+ * which the search began, or UINT64_MAX if that was in this call. */
+static uint64_t spare_restored(struct cleaning *c, bool *is_expired)
+{
+    const struct hf_mirror_series *s = c->series;
+    struct hf_mirror_search *search;
+    struct hf_error why = {0};
+    bool is_new;
+
+    if (!has_visible(s, is_expired) || HF_MUTANT(mirror_ignores_source_storage))
+        return UINT64_MAX;
+    const enum hf_status status =
+        hf_mirror_claimants_renew(c->claimants, s, c->directory, &search, &is_new, &why);
+    why.status = status;
+    for (size_t i = 0; i < s->point_count; i++) {
+        const struct hf_mirror_point *point = &s->points[i];
+        if (is_expired[i] && point->is_visible)
+            is_expired[i] = status == HF_OK &&
+                            hf_mirror_search_check_point(search, s, point, &why) == HF_OK &&
+                            !is_postponed(c, search, hf_mirror_point_time(point));
+    }
+    if (why.status != HF_OK)
+        hf_mirror_teams_explain_search(c->teams, &why, &c->work->cleanup);
+    if (has_visible(s, is_expired))
+        note_omission(c, search);
+    return is_new ? UINT64_MAX : search->began_at;
+}
+
+static bool is_read_after(const struct cleaning *c, uint64_t searched_at,
+                          const struct hf_mirror_seen *seen)
+{
+    return searched_at > seen->at_ms && hf_mirror_freshness_is_after(c->freshness, seen->at_ms);
+}
+
+/* A job may have been restored since the roots were loaded or the storage was searched. If either cannot be repeated
+ * yet, only the restore points are deleted that had expired before both. */
+static void await_evidence(struct cleaning *c, const struct hf_mirror_job *job,
+                           const struct hf_mirror_retention *retention,
+                           struct hf_mirror_state *state, bool *is_expired)
 {
     const struct hf_mirror_series *s = c->series;
     const struct hf_mirror_point *newest = hf_mirror_series_newest(s);
+    /* The search can take long, so it precedes the last read of the roots. */
+    const uint64_t searched_at = spare_restored(c, is_expired);
     const uint64_t now_ms = hf_clock_now_ms();
     struct newer newer = {.digest = ""};
-    bool has_visible = false;
     bool is_covered = false;
 
-    for (size_t i = 0; i < s->point_count; i++)
-        has_visible |= is_expired[i] && s->points[i].is_visible;
-    const bool is_current = !has_visible || c->deleter->recheck.dry_run ||
+    const bool is_current = !has_visible(s, is_expired) || c->deleter->recheck.dry_run ||
                             HF_MUTANT(mirror_keeps_old_roots) ||
-                            hf_mirror_freshness_renew(c->freshness, now_ms, job->has_ended);
-    const bool has_reloaded = hf_mirror_freshness_is_after(c->freshness, state->seen_at_ms);
+                            (hf_mirror_freshness_renew(c->freshness, now_ms, job->has_ended) &&
+                             searched_at == UINT64_MAX);
+    const struct hf_mirror_seen *seen =
+        is_read_after(c, searched_at, &state->latest)    ? &state->latest
+        : is_read_after(c, searched_at, &state->awaited) ? &state->awaited
+                                                         : NULL;
     for (size_t i = s->point_count; !is_current && i-- > 0;) {
-        is_covered |= has_reloaded && strcmp(s->points[i].name, state->seen_point) == 0;
+        is_covered |= seen != NULL && strcmp(s->points[i].name, seen->point) == 0;
         const bool had_expired = is_covered && has_expired(s, i, retention, &newer);
         if (is_expired[i] && s->points[i].is_visible && !had_expired) {
             is_expired[i] = false;
             c->keeps_expired_points = true;
         }
     }
-    if (newest != NULL && (is_current || has_reloaded)) {
-        snprintf(state->seen_point, sizeof state->seen_point, "%s", newest->name);
-        state->seen_at_ms = now_ms;
-    }
-}
-
-/* A job that no source lists needs the whole restore point until its first checkpoint. */
-static bool may_be_restored(struct cleaning *c, const struct hf_mirror_point *point)
-{
-    struct hf_error why = {0};
-
-    if (!point->is_visible || HF_MUTANT(mirror_ignores_source_storage))
-        return false;
-    why.status =
-        hf_mirror_claimants_check_point(c->claimants, c->series, c->directory, point, &why);
-    if (why.status != HF_OK)
-        hf_mirror_teams_explain_search(c->teams, &why, &c->work->cleanup);
-    return why.status != HF_OK;
+    if (newest == NULL)
+        return;
+    snprintf(state->latest.point, sizeof state->latest.point, "%s", newest->name);
+    state->latest.at_ms = now_ms;
+    if (is_current || seen != NULL)
+        state->awaited = state->latest;
 }
 
 /* The record of a claim explains the damage of other restore points, so it goes after them. */
@@ -242,11 +292,8 @@ static enum hf_status delete_points(struct cleaning *c, const struct hf_mirror_j
         return hf_error_set(err, HF_NO_MEMORY, "out of memory");
     enum hf_status status = choose_expired(c, retention, is_expired, err);
     c->is_outrun |= status == HF_CONFLICT;
-    /* The search can take long, so it precedes the last read of the roots. */
-    for (size_t i = 0; status == HF_OK && i < s->point_count; i++)
-        is_expired[i] = is_expired[i] && !may_be_restored(c, &s->points[i]);
     if (status == HF_OK)
-        await_roots(c, job, retention, state, is_expired);
+        await_evidence(c, job, retention, state, is_expired);
     for (size_t i = s->point_count; status == HF_OK && i-- > 0;) {
         if (is_expired[i])
             status = delete_point(c, &s->points[i], err);
@@ -292,7 +339,8 @@ static void spare_claimed(struct cleaning *c, struct hf_mirror_garbage *garbage,
             if (search == NULL)
                 why.status = hf_mirror_claimants_search(c->claimants, c->series, c->directory,
                                                         &search, &why);
-            if (why.status != HF_OK)
+            const struct hf_mirror_file *file = hf_mirror_series_file(c->series, garbage[i].name);
+            if (why.status != HF_OK || (file != NULL && is_postponed(c, search, file->modified_ms)))
                 continue;
             need = hf_mirror_search_find(search, c->series, garbage[i].name);
         }
@@ -301,8 +349,7 @@ static void spare_claimed(struct cleaning *c, struct hf_mirror_garbage *garbage,
         if (need.kind == HF_NOT_NEEDED)
             garbage[kept++] = garbage[i];
         if (need.kind == HF_NOT_NEEDED && garbage[i].has_had_grace && search != NULL)
-            hf_text_copy(c->work->not_searched, sizeof c->work->not_searched,
-                         hf_stored_roots_extent(search->stored)->left_out);
+            note_omission(c, search);
     }
     if (why.status != HF_OK)
         hf_mirror_teams_explain_search(c->teams, &why, &c->work->cleanup);

@@ -10,7 +10,7 @@
 #include "maintenance/mirror/teams.h"
 
 /* Adds to the counts of state->work, and sets its `cleanup`. What the verifier rejects is added to
- * series->faults. False: deletions were left for a later call, which cannot happen for a job that has ended. */
+ * series->faults. False: deletions were left for a later call. */
 bool hf_mirror_clean(struct hf_mirror_series *series, const struct hf_mirror_job *job,
                      const struct hf_mirror_retention *retention,
                      const struct hf_mirror_freshness *freshness, struct hf_mirror_teams *teams,

@@ -3,6 +3,7 @@
 
 #include "backends/common/json_buf.h"
 #include "base/log.h"
+#include "base/date.h"
 #include "base/memory.h"
 #include "base/mutant.h"
 #include "base/redact.h"
@@ -52,6 +53,7 @@ struct hf_mirror {
     struct hf_mirror_claimants claimants;
     /* When an omission of the search is next logged. */
     uint64_t log_omission_at_ms;
+    uint64_t logged_until_ms;
 };
 
 /* One call of hf_mirror_run. */
@@ -822,6 +824,18 @@ static void log_omission(const struct run *r)
                 hf_log_quote(r->job->directory).text, hf_log_quote(cause).text);
 }
 
+static void log_postponement(const struct run *r)
+{
+    const uint64_t until_ms = r->state->work.postponed_until_ms;
+    char until[32];
+
+    if (until_ms == 0 || !r->mirror->options.is_daemon || until_ms == r->mirror->logged_until_ms)
+        return;
+    r->mirror->logged_until_ms = until_ms;
+    hf_log_warn("mirror.postponed", "until=%s",
+                hf_date_text(until_ms, HF_DATE_RFC3339, until, sizeof until));
+}
+
 static enum hf_status run_begin(struct run *r, struct hf_error *err)
 {
     struct hf_mirror *m = r->mirror;
@@ -841,6 +855,7 @@ static void run_end(struct run *r)
 
     log_hidden(r);
     log_omission(r);
+    log_postponement(r);
     m->teams.cluster = m->teams.series = NULL;
     hf_mirror_series_release(&r->series);
     hf_files_by_uri_trim(&m->source, IDLE_STORAGES_MAX);
@@ -904,6 +919,7 @@ void hf_mirror_reload_roots(struct hf_mirror *m)
 {
     /* The load must begin in a later millisecond than the last cleanup. */
     uv_sleep(2);
+    hf_mirror_claimants_release(&m->claimants);
     (void)hf_mirror_freshness_renew(&m->freshness, hf_clock_now_ms(), true);
 }
 

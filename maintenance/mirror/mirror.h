@@ -89,7 +89,7 @@ struct hf_mirror_job {
     const json_t *resource;
     /* A listing ignores the checkpoints that were written later. 0: none is ignored. */
     uint64_t until_ms;
-    /* No further call is expected, so no cleanup is left for later. */
+    /* No further call is expected, so no cleanup waits for the roots. */
     bool has_ended;
     /* Returns the newest checkpoint, and may hold it until `release`, which follows each HF_OK.
      * HF_NOT_FOUND: the job has none. NULL: `directory` is listed. Both run on the calling thread. */
@@ -116,7 +116,9 @@ struct hf_mirror_state {
         /* Checkpoints that the job deleted before they were copied. */
         uint64_t skipped;
         uint64_t points_deleted, files_deleted, bytes_deleted;
-        /* Deletions wait for newer roots. */
+        /* Until then, expired files are kept for jobs that the daemon's store may lack. 0: none are. */
+        uint64_t postponed_until_ms;
+        /* Deletions wait for newer roots, or for a newer search. */
         bool has_garbage;
         /* hf_mirror_resume_cleanup can continue them. */
         bool has_deferred;
@@ -139,9 +141,12 @@ struct hf_mirror_state {
     uint64_t log_at_ms;
     /* Private: when a restore point was last deleted. */
     uint64_t expired_at_ms;
-    /* Private: the name of the newest restore point at an earlier cleanup, and that cleanup's time. */
-    char seen_point[256];
-    uint64_t seen_at_ms;
+    /* Private: the name of the newest restore point at a cleanup, and that cleanup's time. `awaited` is the first
+     * cleanup after which the roots and the storage have not both been read. */
+    struct hf_mirror_seen {
+        char point[256];
+        uint64_t at_ms;
+    } latest, awaited;
 };
 
 struct hf_mirror;

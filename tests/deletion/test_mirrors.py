@@ -5,12 +5,13 @@ import json
 import os
 import re
 import shutil
+import signal
 from pathlib import Path
 from unittest import mock
 
 from tests.deletion import flink_format, mirror_format
 from tests.deletion.bucket_store import BucketStore
-from tests.deletion.clock import HOUR
+from tests.deletion.clock import DAY, HOUR
 from tests.deletion.ha_store import GRAPH, Pointer
 from tests.deletion.programs import Fault
 from tests.deletion.scenario import FIXED_ID, JOB_A, JOB_B, PluginJob, Scenario
@@ -617,6 +618,49 @@ class JobsFromMirrors(MirrorScenario):
             self.mirrored(4)
             self.assertEqual(self.numbers(), [4])
 
+    def test_the_daemon_keeps_the_restore_point_of_a_job_that_started_since_its_last_search(self):
+        """The mirror is on another storage, and the job's HA service is not named. A slow search is not repeated for each checkpoint."""
+        self.to = f"{self.sandbox.work}/volume/mirror"
+        for search_s in 0, 10:
+            self.sandbox.reset({"mirror.target": self.to, "mirror.keep": "1"}, True)
+            job, server, searches = PluginJob(self, "blue", JOB_A, self.cp1), self.sandbox.bucket.server, []
+
+            def delay(request, seconds=search_s, seen=searches):
+                if "list-type" in request.query and not request.query.get("prefix"):
+                    seen.append(request)
+                    self.clock.advance(monotonic=seconds)
+
+            self.addCleanup(setattr, server, "before_request", None)
+            server.before_request = delay
+            counts = []
+            for number in range(1, 8):
+                if number == 6:
+                    claimed = max(Path(self.to).rglob("_metadata")).parent
+                    self.storage.write(f"{self.storage.ha_directory}/standby/completedCheckpoint0123456789ab", flink_format.completed_checkpoint(5, f"file:{claimed}", self.clock.now_ms(), True))
+                self.clock.advance(wall=1)
+                job.complete(number)
+                self.daemon.run_timers(5)
+                counts.append(len(searches))
+            self.assertEqual(counts[-1] > counts[3] > 0, search_s == 0, counts)
+            self.daemon.run_timers(HOUR, 2)
+            self.assertEqual(sorted(flink_format.checkpoint_number(path.read_bytes()) for path in Path(self.to).rglob("_metadata")), [5, 7])
+
+    def test_a_restore_point_remains_while_a_later_ha_file_is_corrupt(self):
+        point = self.mirrored(1, self.shared())
+        self.storage.write(f"{self.storage.ha_directory}/standby/completedCheckpoint0123456789ab", flink_format.completed_checkpoint(1, self.uri(point), self.clock.now_ms(), True)[:-20])
+        self.storage.snapshot()
+        for number in 2, 3:
+            self.clock.advance(wall=HOUR)
+            self.complete(number)
+            self.assertEqual(self.holdfast(*self.line()).code, 8)
+        self.assertEqual(self.numbers(), [1, 3])
+
+    def test_the_expiry_of_a_restore_point_reports_what_the_search_left_out(self):
+        self.mirrored(1)
+        os.symlink(f"{self.sandbox.work}/unmounted", f"{self.storage.root}/green")
+        self.complete(2)
+        self.assertRegex(self.prepare(*self.line()).output, "not checked: .*/green")
+
     def test_a_restore_point_remains_while_the_storage_fails_to_return_an_ha_file(self):
         self.reset(in_bucket=True)
         point, server = self.mirrored(1, self.shared()), self.sandbox.bucket.server
@@ -720,6 +764,65 @@ class JobsFromMirrors(MirrorScenario):
         self.prepare(*self.line())
         record, = mirror_format.records(self.storage.snapshot(self.to)).values()
         self.check((record["job"]["cluster"], record["job"].get("name")) == ("default/orders", "orders"), f"the names are {record['job']}")
+
+
+class OldStores(MirrorScenario):
+    """The daemon's store lacks a job that has started from a restore point, and whose HA files do not show which."""
+
+    def restore_backup(self, settings=None):
+        backup, restored = f"{self.sandbox.work}/backup", f"file://{self.sandbox.work}/restored"
+        self.prepare("backup", backup)
+        self.prepare("restore", backup, "--to", restored)
+        self.clock.advance(wall=60)
+        self.sandbox.restart_daemon({"store": restored, **(settings or {})})
+
+    def start_on_copy(self):
+        copy = f"{self.sandbox.work}/copy"
+        self.daemon.send_signal(signal.SIGSTOP)
+        shutil.copytree(f"{self.sandbox.work}/store", copy, ignore=shutil.ignore_patterns("tmp"))
+        self.daemon.send_signal(signal.SIGCONT)
+        self.clock.advance(wall=HOUR)
+        self.storage.write(f"{self.storage.ha_directory}/standby/blob/job_{JOB_B}/blob_p-1", b"jar")
+        self.storage.snapshot()
+        self.clock.advance(wall=DAY)
+        self.sandbox.restart_daemon({"store": f"file://{copy}"})
+
+    def test_earlier_restore_points_and_files_remain_for_a_week(self):
+        """A job that was restored in LEGACY mode uses the files of a restore point that has expired."""
+        self.has_grace_period = True
+        for in_bucket, start in (False, self.restore_backup), (True, self.restore_backup), (False, self.start_on_copy):
+            self.sandbox.reset({}, in_bucket)
+            _, used = self.state_of(self.mirrored(1, self.shared()))
+            point = self.mirrored(2, self.shared())
+            self.storage.snapshot()
+            start()
+            for number, days in (3, 0), (4, 1), (5, 5):
+                self.clock.advance(wall=days * DAY + HOUR)
+                self.complete(number)
+                self.assertRegex(self.prepare(*self.line(), "--holdfast").output, "kept until 20.*may lack")
+                self.assertEqual(self.numbers(), [2, number])
+                self.assert_intact(point)
+                self.assert_exist(used)
+            self.clock.advance(wall=DAY)
+            self.prepare(*self.line(), "--holdfast")
+            self.assertEqual(self.numbers(), [5])
+            self.assert_tidy()
+
+    def test_the_daemon_keeps_earlier_restore_points_after_a_restore_but_not_after_an_outage(self):
+        settings = {"mirror.target": self.to, "mirror.keep": "1"}
+        for is_restored in False, True:
+            self.sandbox.reset(settings)
+            (job := PluginJob(self, "blue", JOB_A, self.cp1)).complete(1)
+            self.daemon.run_timers(5)
+            job.suspend()
+            self.clock.advance(wall=DAY)
+            (self.restore_backup if is_restored else self.sandbox.restart_daemon)(settings)
+            job = PluginJob(self, "blue", JOB_A, self.cp1, submit=False)
+            for number in 2, 3:
+                self.clock.advance(wall=60)
+                job.complete(number)
+                self.daemon.run_timers(5)
+            self.assertEqual((self.numbers(), b"mirror.postponed" in read(self.daemon.log)), ([1, 3] if is_restored else [3], is_restored))
 
 
 class TwoServers(MirrorScenario):
