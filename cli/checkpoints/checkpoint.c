@@ -196,11 +196,12 @@ enum hf_status hf_cli_checkpoint_job_folder(const struct hf_cli_checkpoint *c, c
                                             struct hf_error *err)
 {
     if (c->job[0] == '\0')
-        return hf_error_set(err, HF_INVALID,
-                            "'%.200s' is not a checkpoint in a job's directory (JOB_ID/chk-N). "
-                            "To keep a restore point or a savepoint beyond its retention, use "
-                            "`holdfast checkpoints copy`",
-                            c->folder);
+        return hf_error_set(
+            err, HF_INVALID,
+            "'%.200s' is not a checkpoint in a job's directory (JOB_ID/chk-N). "
+            "Restore points and savepoints are deleted by their retention. To keep one, use "
+            "`holdfast checkpoints copy`",
+            c->folder);
     return hf_gc_path(out, err, "%.*s", (int)(strrchr(c->folder, '/') - c->folder), c->folder);
 }
 

@@ -101,12 +101,14 @@ static void warn_of_postponement(struct mirroring *m, uint64_t until_ms)
 {
     char until[32];
 
-    if (until_ms == 0 || until_ms == m->postponed_until_ms)
+    if (until_ms <= m->postponed_until_ms)
         return;
     m->postponed_until_ms = until_ms;
     hf_cli_warn(
-        "earlier restore points and their files are kept until %s, because the daemon's store "
-        "may lack jobs that use them, as after a restore. Submit those jobs before then",
+        "expired restore points are kept until %s at the latest, because an unlisted job may start "
+        "from them: "
+        "the daemon's store was restored or had an outage, or the storage has the JARs of such a "
+        "job",
         hf_date_text(until_ms, HF_DATE_RFC3339, until, sizeof until));
 }
 

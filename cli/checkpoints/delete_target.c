@@ -66,6 +66,7 @@ enum hf_status hf_gc_delete_target(struct hf_cli *cli, struct hf_cli_checkpoint 
         .uri = c->uri,
         .folder = c->folder,
         .is_ended = cli->opt.ended,
+        .is_unclaimed = cli->opt.unclaimed,
         .names_daemon = hf_cli_daemon_is_source(cli),
         .names_stock_ha = hf_ha_sources_given(cli),
         .load_evidence = load_evidence,

@@ -111,8 +111,8 @@ static struct hf_mirror_search *search_of(struct hf_mirror_claimants *c, const c
 }
 
 /* Flink retains the restore point as a checkpoint until the job's own checkpoints have subsumed it.
- * Checks `expiring`, or without it the restore points that are gone. */
-static enum hf_status check_starting_jobs(const struct hf_stored_roots *stored,
+ * Checks whether `paths` has `expiring`, or without it a restore point that is gone. */
+static enum hf_status check_starting_jobs(const struct hf_stored_roots *stored, json_t *paths,
                                           const struct hf_mirror_series *series,
                                           const struct hf_mirror_point *expiring,
                                           struct hf_error *err)
@@ -121,7 +121,7 @@ static enum hf_status check_starting_jobs(const struct hf_stored_roots *stored,
     const char *path;
     json_t *cluster;
 
-    json_object_foreach(hf_stored_roots_retained(stored), path, cluster)
+    json_object_foreach(paths, path, cluster)
     {
         const char *part = hf_mirror_series_part(path);
         if (part == NULL || strncmp(part + 1, own, strlen(own)) != 0 ||
@@ -133,12 +133,10 @@ static enum hf_status check_starting_jobs(const struct hf_stored_roots *stored,
             !HF_MUTANT(mirror_ignores_starting_jobs))
             return hf_error_set(
                 err, HF_UNAVAILABLE,
-                "a job of the cluster %.60s was restored from the expired restore point %.64s, and "
-                "may use its files. If the job has ended, delete its day-old HA files with "
-                "`holdfast gc run --ha-folder DIR --ended-cluster %.60s --holdfast`. Omit "
-                "--ended-cluster if the cluster runs. For other HA services, use --kubernetes -A "
-                "or --zookeeper, and --apply",
-                json_string_value(cluster), name, json_string_value(cluster));
+                "a job of the cluster %.60s was restored from the expired restore point %.64s. %s",
+                json_string_value(cluster), name,
+                hf_stored_roots_advice(stored, json_string_value(cluster),
+                                       (char[HF_ERROR_TEXT_MAX]){0}));
     }
     return HF_OK;
 }
@@ -182,7 +180,10 @@ enum hf_status hf_mirror_claimants_search(struct hf_mirror_claimants *c,
     *out = search_of(c, directory);
     const enum hf_status status = search_around(c, *out, series, directory, err);
 
-    return status == HF_OK ? check_starting_jobs((*out)->stored, series, NULL, err) : status;
+    return status == HF_OK
+               ? check_starting_jobs((*out)->stored, hf_stored_roots_retained((*out)->stored),
+                                     series, NULL, err)
+               : status;
 }
 
 enum hf_status hf_mirror_claimants_renew(struct hf_mirror_claimants *c,
@@ -210,19 +211,10 @@ enum hf_status hf_mirror_search_check_point(const struct hf_mirror_search *searc
 
     if (unread != NULL && hf_mirror_point_time(point) <= search->unread_ms + POINT_SKEW_MS)
         return hf_error_set(err, HF_UNAVAILABLE, "%s", unread);
-    return check_starting_jobs(search->stored, series, point, err);
-}
-
-uint64_t hf_mirror_search_kept_until(const struct hf_mirror_search *search, uint64_t written_ms)
-{
-    const uint64_t now_ms = hf_clock_wall_ms();
-    const uint64_t lost_ms = hf_stored_roots_lost_until_ms(search->stored, now_ms);
-    const uint64_t until_ms = lost_ms + HF_STORED_LOST_JOB_MS;
-
-    return lost_ms != 0 && written_ms <= lost_ms && now_ms < until_ms &&
-                   !HF_MUTANT(mirror_ignores_store_gaps)
-               ? until_ms
-               : 0;
+    json_auto_t *paths = hf_stored_roots_awaited(search->stored);
+    if (paths == NULL || json_object_update(paths, hf_stored_roots_retained(search->stored)) != 0)
+        return hf_error_set(err, HF_NO_MEMORY, "out of memory");
+    return check_starting_jobs(search->stored, paths, series, point, err);
 }
 
 /* A checkpoint cannot reference a file that was copied later. Another team's archived checkpoints therefore

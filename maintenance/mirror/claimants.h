@@ -59,9 +59,6 @@ HF_MUST_USE enum hf_status hf_mirror_search_check_point(const struct hf_mirror_s
                                                         const struct hf_mirror_series *series,
                                                         const struct hf_mirror_point *point,
                                                         struct hf_error *err);
-/* A job that an old copy of the daemon's store lacks may use whatever the mirror had when the daemon started
- * (gc/store_gaps.h). Returns until when something that was written at this time is kept for such a job, or 0. */
-uint64_t hf_mirror_search_kept_until(const struct hf_mirror_search *search, uint64_t written_ms);
 /* The result is valid until the next search. */
 struct hf_need hf_mirror_search_find(const struct hf_mirror_search *search,
                                      const struct hf_mirror_series *series, const char *name);

@@ -17,6 +17,10 @@ enum {
     ATTEMPTS_KEPT = 2,
     /* An attempt that wrote its record after its deletion would look like a claim. */
     UNRECORDED_MS = 60 * 60 * 1000,
+    /* A bucket's times are whole seconds. */
+    BUCKET_TIME_MS = 1000,
+    /* The checkpoints before a submission may include one that was still being copied, and one whose deletion waited. */
+    SUBMISSION_MARGIN = 2,
 };
 
 struct cleaning {
@@ -192,14 +196,43 @@ static bool has_visible(const struct hf_mirror_series *s, const bool *is_expired
     return false;
 }
 
+static void postpone(struct cleaning *c, uint64_t until_ms)
+{
+    if (until_ms > c->work->postponed_until_ms)
+        c->work->postponed_until_ms = until_ms;
+}
+
 static bool is_postponed(struct cleaning *c, const struct hf_mirror_search *search,
                          uint64_t written_ms)
 {
-    const uint64_t until_ms = hf_mirror_search_kept_until(search, written_ms);
+    const uint64_t until_ms = hf_stored_roots_kept_until(search->stored, written_ms);
 
-    if (until_ms != 0)
-        c->work->postponed_until_ms = until_ms;
+    postpone(c, until_ms);
     return until_ms != 0;
+}
+
+struct sparing {
+    struct cleaning *cleaning;
+    struct hf_mirror_retention retention;
+    bool *is_expired;
+};
+
+/* Keeps the restore points that had not expired when the period began, and that existed when it ended. */
+static void spare_for_submission(void *arg, struct hf_store_gap period)
+{
+    const struct sparing *sparing = arg;
+    const struct hf_mirror_series *s = sparing->cleaning->series;
+    struct newer newer = {.digest = ""};
+
+    for (size_t i = s->point_count; i-- > 0;) {
+        const uint64_t ms = hf_mirror_point_time(&s->points[i]);
+        const bool existed = ms > period.from_ms ? ms <= period.until_ms + BUCKET_TIME_MS
+                                                 : !has_expired(s, i, &sparing->retention, &newer);
+        if (existed && sparing->is_expired[i] && s->points[i].is_visible) {
+            sparing->is_expired[i] = false;
+            postpone(sparing->cleaning, period.until_ms + HF_STORED_LOST_JOB_MS);
+        }
+    }
 }
 
 static void note_omission(struct cleaning *c, const struct hf_mirror_search *search)
@@ -210,7 +243,8 @@ static void note_omission(struct cleaning *c, const struct hf_mirror_search *sea
 
 /* A job that no source lists needs the whole restore point until its first checkpoint. Returns the monotonic time at
  * which the search began, or UINT64_MAX if that was in this call. */
-static uint64_t spare_restored(struct cleaning *c, bool *is_expired)
+static uint64_t spare_restored(struct cleaning *c, const struct hf_mirror_retention *retention,
+                               bool *is_expired)
 {
     const struct hf_mirror_series *s = c->series;
     struct hf_mirror_search *search;
@@ -231,6 +265,10 @@ static uint64_t spare_restored(struct cleaning *c, bool *is_expired)
     }
     if (why.status != HF_OK)
         hf_mirror_teams_explain_search(c->teams, &why, &c->work->cleanup);
+    struct sparing sparing = {c, *retention, is_expired};
+    sparing.retention.count += SUBMISSION_MARGIN;
+    if (has_visible(s, is_expired) && !HF_MUTANT(mirror_ignores_submissions))
+        hf_stored_roots_each_submission(search->stored, spare_for_submission, &sparing);
     if (has_visible(s, is_expired))
         note_omission(c, search);
     return is_new ? UINT64_MAX : search->began_at;
@@ -251,7 +289,7 @@ static void await_evidence(struct cleaning *c, const struct hf_mirror_job *job,
     const struct hf_mirror_series *s = c->series;
     const struct hf_mirror_point *newest = hf_mirror_series_newest(s);
     /* The search can take long, so it precedes the last read of the roots. */
-    const uint64_t searched_at = spare_restored(c, is_expired);
+    const uint64_t searched_at = spare_restored(c, retention, is_expired);
     const uint64_t now_ms = hf_clock_now_ms();
     struct newer newer = {.digest = ""};
     bool is_covered = false;

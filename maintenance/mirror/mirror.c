@@ -829,7 +829,7 @@ static void log_postponement(const struct run *r)
     const uint64_t until_ms = r->state->work.postponed_until_ms;
     char until[32];
 
-    if (until_ms == 0 || !r->mirror->options.is_daemon || until_ms == r->mirror->logged_until_ms)
+    if (!r->mirror->options.is_daemon || until_ms <= r->mirror->logged_until_ms)
         return;
     r->mirror->logged_until_ms = until_ms;
     hf_log_warn("mirror.postponed", "until=%s",

@@ -116,7 +116,7 @@ struct hf_mirror_state {
         /* Checkpoints that the job deleted before they were copied. */
         uint64_t skipped;
         uint64_t points_deleted, files_deleted, bytes_deleted;
-        /* Until then, expired files are kept for jobs that the daemon's store may lack. 0: none are. */
+        /* Until then, expired files are kept for unlisted jobs whose restore path is unknown. 0: none are. */
         uint64_t postponed_until_ms;
         /* Deletions wait for newer roots, or for a newer search. */
         bool has_garbage;

@@ -17,8 +17,9 @@ struct hf_deletion_request {
     /* The checkpoint's directory, as a URI and as a path of the target's storage. */
     const char *uri;
     const char *folder;
-    /* --ended, and the kinds of HA service that the user has named. */
+    /* --ended, --unclaimed, and the kinds of HA service that the user has named. */
     bool is_ended;
+    bool is_unclaimed;
     bool names_daemon;
     bool names_stock_ha;
     /* Prepares and refreshes the evidence. */

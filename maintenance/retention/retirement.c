@@ -502,11 +502,26 @@ static bool is_newest_recorded(const json_t *entry, const struct hf_survey_direc
     return false;
 }
 
+/* As hf_stored_roots_kept_until, for any checkpoint in the directory. */
+static uint64_t kept_until_ms(const struct hf_survey *survey, const struct hf_survey_directory *d)
+{
+    const uint64_t until_ms = hf_store_gaps_age_start(&survey->services.gaps,
+                                                      survey->lost_submission_ms, survey->now_ms) +
+                              HF_STORED_LOST_JOB_MS;
+
+    for (size_t i = 0; survey->lost_submission_ms != 0 && i < d->checkpoint_count; i++) {
+        if (d->checkpoints[i].written_ms <= survey->lost_submission_ms && survey->now_ms < until_ms)
+            return until_ms;
+    }
+    return 0;
+}
+
 static void expire(void *arg, struct hf_survey *survey)
 {
     const struct surveying *s = arg;
     char uri[HF_GC_FILES_PATH_MAX];
     char why[HF_ERROR_TEXT_MAX];
+    struct hf_error lost;
 
     for (size_t i = 0; i < survey->count; i++) {
         struct hf_survey_directory *d = survey->directories[i];
@@ -527,6 +542,9 @@ static void expire(void *arg, struct hf_survey *survey)
                      hf_text_or(d->note,
                                 "another cluster or an earlier entry of the trash has a "
                                 "job with this ID, or a file is dated in the future"));
+        } else if (!s->retirement->is_unclaimed &&
+                   hf_stored_refuse_until(kept_until_ms(survey, d), &lost) != HF_OK) {
+            keep_job(s->retirement, d->job, lost.text);
         }
         if (d->has_copy)
             d->note = "it has a copy, which is never deleted";

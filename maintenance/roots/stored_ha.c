@@ -546,6 +546,24 @@ static bool check_time(struct hf_stored_roots *stored, const char *uri, struct h
     return ha->kind != JARS || note_submission(stored, ha->job, gap_ms);
 }
 
+/* False: no memory. */
+static bool note_start(struct hf_stored_roots *stored, const struct ha_path *ha, const char *uri,
+                       const char *pointer)
+{
+    const enum hf_stored_start_file kind = ha->kind == JARS        ? HF_STORED_JAR
+                                           : ha->kind == JOB_GRAPH ? HF_STORED_GRAPH
+                                                                   : HF_STORED_CHECKPOINT;
+    char key[HF_GC_JOB_SIZE + HF_GC_FILES_PATH_MAX];
+
+    /* An unreadable checkpoint does not show the restore path. */
+    if (kind == HF_STORED_CHECKPOINT && pointer[0] == '\0')
+        return true;
+    snprintf(key, sizeof key, "%s%.*s", ha->job, (int)ha->directory.size,
+             (const char *)ha->directory.data);
+    return hf_stored_starts_note(stored, ha->job[0] != '\0' ? key : uri, ha->cluster, kind,
+                                 kind == HF_STORED_JAR ? uri : pointer);
+}
+
 static enum hf_status read_file(struct hf_stored_roots *stored, const char *uri, bool is_required)
 {
     struct ha_path ha = parse(uri);
@@ -584,7 +602,8 @@ static enum hf_status read_file(struct hf_stored_roots *stored, const char *uri,
         return HF_OK;
     if (ha.borrows)
         keep_files(stored, uri, directory, BORROWED_FILES);
-    enum hf_status status = keep_job(stored, ha.job, &ha);
+    enum hf_status status =
+        note_start(stored, &ha, uri, directory) ? keep_job(stored, ha.job, &ha) : HF_NO_MEMORY;
     if (status != HF_OK || directory[0] == '\0')
         return status;
     if (!note_pointer(stored, &ha, directory, owner) ||

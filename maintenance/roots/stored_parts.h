@@ -44,6 +44,8 @@ struct hf_stored_roots {
     /* See hf_stored_roots_submitted_in_gaps. */
     json_t *submitted;
     bool has_gap_files;
+    /* The kinds of unexplained HA files that each job has (stored_starts.c). */
+    json_t *starts;
     /* The cluster, by the URI of each checkpoint that an unexplained file points to. */
     json_t *pointed;
     /* Those of them that are a restore path, or a checkpoint of another job than the directory's. */
@@ -77,6 +79,10 @@ HF_MUST_USE enum hf_status hf_stored_read(struct hf_stored_roots *stored,
 bool hf_stored_ha_is_unexplained(const struct hf_stored_roots *stored, const char *path);
 bool hf_stored_ha_is_job_directory(const char *path);
 void hf_stored_ha_explain(struct hf_stored_roots *stored, const struct hf_root *root);
+enum hf_stored_start_file { HF_STORED_JAR, HF_STORED_GRAPH, HF_STORED_CHECKPOINT };
+/* `key` identifies the job. `uri` is that of the JAR, or what the file points to. False: no memory. */
+bool hf_stored_starts_note(struct hf_stored_roots *stored, const char *key, const char *cluster,
+                           enum hf_stored_start_file kind, const char *uri);
 /* The effect of something that could not be read outside the checkpoint directory. */
 void hf_stored_note_failure(struct hf_stored_roots *stored, const char *uri,
                             const struct hf_error *why);

@@ -38,6 +38,7 @@ struct hf_stored_roots *hf_stored_roots_new(const struct hf_stored_options *opti
     stored->unexplained = json_object();
     stored->unexplained_by_flink = json_object();
     stored->submitted = json_object();
+    stored->starts = json_object();
     stored->pointed = json_object();
     stored->borrowed = json_object();
     stored->restored = json_object();
@@ -48,7 +49,8 @@ struct hf_stored_roots *hf_stored_roots_new(const struct hf_stored_options *opti
         stored->sums != NULL && stored->known != NULL && stored->unexplained != NULL &&
         stored->unexplained_by_flink != NULL && stored->pointed != NULL &&
         stored->borrowed != NULL && stored->restored != NULL && stored->retained != NULL &&
-        stored->retainers != NULL && stored->corrupt != NULL && stored->submitted != NULL)
+        stored->retainers != NULL && stored->corrupt != NULL && stored->submitted != NULL &&
+        stored->starts != NULL)
         return stored;
     hf_stored_roots_free(stored);
     return NULL;
@@ -75,6 +77,7 @@ void hf_stored_roots_forget(struct hf_stored_roots *stored)
     json_object_clear(stored->unexplained);
     json_object_clear(stored->unexplained_by_flink);
     json_object_clear(stored->submitted);
+    json_object_clear(stored->starts);
     json_object_clear(stored->pointed);
     json_object_clear(stored->borrowed);
     json_object_clear(stored->restored);
@@ -99,6 +102,7 @@ void hf_stored_roots_free(struct hf_stored_roots *stored)
     json_decref(stored->unexplained);
     json_decref(stored->unexplained_by_flink);
     json_decref(stored->submitted);
+    json_decref(stored->starts);
     json_decref(stored->pointed);
     json_decref(stored->borrowed);
     json_decref(stored->restored);
@@ -480,22 +484,6 @@ json_t *hf_stored_roots_submitted_in_gaps(const struct hf_stored_roots *stored)
     return stored->submitted;
 }
 
-uint64_t hf_stored_roots_lost_until_ms(const struct hf_stored_roots *stored, uint64_t now_ms)
-{
-    const struct hf_store_gaps *gaps = &stored->services.gaps;
-    uint64_t latest_ms = hf_store_gaps_restored_ms(gaps, now_ms);
-    const char *job;
-    json_t *time;
-
-    json_object_foreach(stored->submitted, job, time)
-    {
-        const uint64_t ms =
-            hf_store_gaps_age_start(gaps, (uint64_t)json_integer_value(time), now_ms);
-        latest_ms = ms > latest_ms ? ms : latest_ms;
-    }
-    return latest_ms;
-}
-
 bool hf_stored_roots_has_gap_files(const struct hf_stored_roots *stored)
 {
     return stored->has_gap_files;
@@ -571,11 +559,9 @@ enum hf_status hf_stored_roots_check_borrowers(struct hf_stored_roots *stored, c
     if (cluster != NULL)
         return hf_error_set(
             err, HF_CONFLICT,
-            "a job of cluster %.100s may start from this checkpoint, according to HA files that no "
-            "named HA service explains. Name its service. If the job has ended, first delete "
-            "its files with `holdfast gc run --ha-folder DIR --ended-cluster %.100s` and an HA "
-            "source. Omit --ended-cluster if the cluster still runs",
-            cluster, cluster);
+            "a job of cluster %.60s may start from this checkpoint, according to HA files that no "
+            "named HA service explains. Name its service, or submit the job again. %s",
+            cluster, hf_stored_roots_advice(stored, cluster, (char[HF_ERROR_TEXT_MAX]){0}));
     return unreached == NULL ? HF_OK : hf_error_set(err, HF_UNAVAILABLE, "%s", unreached);
 }
 

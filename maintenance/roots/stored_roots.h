@@ -140,9 +140,6 @@ const char *hf_stored_roots_unexplained(const struct hf_stored_roots *stored, co
                                         bool counts_objects);
 /* {job ID: time of its newest JAR} of the unexplained JARs from a gap (gc/store_gaps.h). It is borrowed. */
 json_t *hf_stored_roots_submitted_in_gaps(const struct hf_stored_roots *stored);
-/* The end of the latest gap in which a job may have started from any snapshot, according to such JARs or to a
- * restore of the store. 0: there is none. */
-uint64_t hf_stored_roots_lost_until_ms(const struct hf_stored_roots *stored, uint64_t now_ms);
 /* Whether such JARs, or a job graph or checkpoint object from a gap, were found. */
 bool hf_stored_roots_has_gap_files(const struct hf_stored_roots *stored);
 /* The ID of such a cluster whose HA files point to this checkpoint's directory. NULL: none. */
@@ -179,6 +176,23 @@ const char *hf_stored_roots_unread(const struct hf_stored_roots *stored);
 /* Why a checkpoint of another job in the same checkpoint directory cannot be parsed. NULL: all can. */
 const char *hf_stored_roots_corrupt_neighbour(const struct hf_stored_roots *stored,
                                               const char *job_uri);
+
+/* {path: cluster ID} of the restore paths of unexplained jobs that have a job graph, but no checkpoint yet. The
+ * caller owns it. NULL: no memory. */
+json_t *hf_stored_roots_awaited(const struct hf_stored_roots *stored);
+/* Visits the periods of the last HF_STORED_LOST_JOB_MS in which a job with an unknown restore path may have been
+ * submitted: each gap, and the moment of each unexplained job that has only JARs. */
+void hf_stored_roots_each_submission(struct hf_stored_roots *stored,
+                                     void (*visit)(void *arg, struct hf_store_gap period),
+                                     void *arg);
+/* After a restore of the daemon's store, or with JARs from a gap, a job that the store lacks may use anything from
+ * before the daemon's start. Returns until when something that was written at this time is kept for it, or 0. */
+uint64_t hf_stored_roots_kept_until(const struct hf_stored_roots *stored, uint64_t written_ms);
+/* For an explicit deletion. HF_CONFLICT, unless `until_ms` is 0. */
+HF_MUST_USE enum hf_status hf_stored_refuse_until(uint64_t until_ms, struct hf_error *err);
+/* Writes how to remove the unexplained HA files of a cluster, and returns `out`. */
+const char *hf_stored_roots_advice(const struct hf_stored_roots *stored, const char *cluster,
+                                   char out[HF_ERROR_TEXT_MAX]);
 
 struct hf_stored_extent {
     /* The URI of the widest directory that was searched; "": there was no search. */

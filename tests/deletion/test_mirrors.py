@@ -643,7 +643,36 @@ class JobsFromMirrors(MirrorScenario):
                 counts.append(len(searches))
             self.assertEqual(counts[-1] > counts[3] > 0, search_s == 0, counts)
             self.daemon.run_timers(HOUR, 2)
-            self.assertEqual(sorted(flink_format.checkpoint_number(path.read_bytes()) for path in Path(self.to).rglob("_metadata")), [5, 7])
+            self.assertEqual(self.numbers_outside(), [5, 7])
+
+    def test_a_restore_point_remains_while_an_unlisted_job_waits_for_slots(self):
+        """The job has only a JAR, or only a job graph. The mirror is on another storage."""
+        self.to = f"{self.sandbox.work}/volume/mirror"
+        line = ["checkpoints", "mirror", "s3://bkt/cp1", self.to, "--keep", "1"]
+        for name, code, starts in (f"blob/job_{JOB_B}/blob_p-1", 0, True), (f"blob/job_{JOB_B}/blob_p-1", 0, False), ("submittedJobGraph0123456789ab", 8, True):
+            self.reset(in_bucket=True)
+            for number in range(1, 7):
+                if number == 2:
+                    point = f"file:{next(Path(self.to).rglob('_metadata')).parent}"
+                    self.storage.write(f"{self.storage.ha_directory}/standby/{name}", flink_format.job_graph("orders", claims=point))
+                    self.storage.snapshot()
+                self.clock.advance(wall=HOUR)
+                self.checkpoint(self.job, number)
+                self.assertEqual(self.holdfast(*line).code, code if number > 1 else 0)
+            self.assertEqual(self.numbers_outside(), [1, 6])
+            if not starts:
+                self.clock.advance(wall=7 * DAY)
+            elif code == 0:
+                self.storage.write(f"{self.storage.ha_directory}/standby/checkpoints_{JOB_B}/checkpoint-2-0123456789ab-3-01234567",
+                                   flink_format.completed_checkpoint(2, self.uri(self.checkpoint(f"{self.cp2}/{JOB_B}", 2)), self.clock.now_ms(), True))
+            else:
+                self.storage.remove(f"{self.storage.ha_directory}/standby/{name}")
+            self.prepare(*line)
+            self.assertEqual(self.numbers_outside(), [6])
+
+    def numbers_outside(self):
+        """Of a mirror that is not on the scenario's storage."""
+        return sorted(flink_format.checkpoint_number(path.read_bytes()) for path in Path(self.to).rglob("_metadata"))
 
     def test_a_restore_point_remains_while_a_later_ha_file_is_corrupt(self):
         point = self.mirrored(1, self.shared())
@@ -799,7 +828,7 @@ class OldStores(MirrorScenario):
             for number, days in (3, 0), (4, 1), (5, 5):
                 self.clock.advance(wall=days * DAY + HOUR)
                 self.complete(number)
-                self.assertRegex(self.prepare(*self.line(), "--holdfast").output, "kept until 20.*may lack")
+                self.assertRegex(self.prepare(*self.line(), "--holdfast").output, "kept until 20.*was restored")
                 self.assertEqual(self.numbers(), [2, number])
                 self.assert_intact(point)
                 self.assert_exist(used)
@@ -808,21 +837,54 @@ class OldStores(MirrorScenario):
             self.assertEqual(self.numbers(), [5])
             self.assert_tidy()
 
-    def test_the_daemon_keeps_earlier_restore_points_after_a_restore_but_not_after_an_outage(self):
+    def test_an_explicit_deletion_of_an_earlier_snapshot_needs_a_declaration_for_a_week(self):
+        for start, override in itertools.product((self.restore_backup, self.start_on_copy), (["--unclaimed"], [])):
+            self.sandbox.reset({})
+            series = os.path.dirname(self.mirrored(1))
+            job = PluginJob(self, "green", FIXED_ID[:-1] + "1", self.cp2)
+            retired = job.complete(1)
+            job.cancel()
+            self.storage.snapshot()
+            self.clock.advance(wall=3 * HOUR)
+            self.daemon.run_timers(61)
+            start()
+            self.clock.advance(wall=6 * DAY)
+            deletions = [("checkpoints", "delete", self.uri(each), "--ended", "--holdfast") for each in (f"{self.job}/chk-1", series)]
+            retirement = "clusters", "delete", "green", "--with-files"
+            for command in *deletions, (*retirement, "--dry-run"):
+                self.assertRegex(self.attempt(*command).output, "may lack a job.*--unclaimed")
+            self.assert_intact(f"{self.job}/chk-1")
+            self.assertEqual(self.numbers(), [1])
+            self.clock.advance(wall=0 if override else DAY + HOUR)
+            for command in *deletions, retirement:
+                self.prepare(*command, *override, "--yes")
+            self.assert_deleted(f"{self.job}/chk-1", retired, series)
+
+    def test_the_daemon_keeps_the_restore_points_of_a_restore_or_an_outage_but_not_of_a_restart(self):
         settings = {"mirror.target": self.to, "mirror.keep": "1"}
-        for is_restored in False, True:
+        for start, pause, expected in (self.restore_backup, 0, [1, 3]), (self.sandbox.restart_daemon, DAY, [1, 3]), (self.sandbox.restart_daemon, HOUR, [3]):
             self.sandbox.reset(settings)
-            (job := PluginJob(self, "blue", JOB_A, self.cp1)).complete(1)
+            self.run_job(1)
+            self.clock.advance(wall=pause)
+            start(settings)
+            self.run_job(2, 3)
+            self.assertEqual((self.numbers(), b"mirror.postponed" in read(self.daemon.log)), (expected, len(expected) > 1))
+
+    def test_recurring_outages_do_not_keep_a_restore_point_forever(self):
+        self.sandbox.reset({"mirror.target": self.to, "mirror.keep": "1"})
+        for number in range(1, 9):
+            self.run_job(number)
+            self.clock.advance(wall=4 * DAY)
+            self.sandbox.restart_daemon()
+        self.assertEqual(self.numbers(), [4, 5, 6, 7, 8])
+
+    def run_job(self, *numbers):
+        job = PluginJob(self, "blue", JOB_A, self.cp1, submit=numbers[0] == 1)
+        for number in numbers:
+            self.clock.advance(wall=60)
+            job.complete(number)
             self.daemon.run_timers(5)
-            job.suspend()
-            self.clock.advance(wall=DAY)
-            (self.restore_backup if is_restored else self.sandbox.restart_daemon)(settings)
-            job = PluginJob(self, "blue", JOB_A, self.cp1, submit=False)
-            for number in 2, 3:
-                self.clock.advance(wall=60)
-                job.complete(number)
-                self.daemon.run_timers(5)
-            self.assertEqual((self.numbers(), b"mirror.postponed" in read(self.daemon.log)), ([1, 3] if is_restored else [3], is_restored))
+        job.suspend()
 
 
 class TwoServers(MirrorScenario):

@@ -1,0 +1,133 @@
+/* The jobs that may be about to start from a snapshot, although no checkpoint of theirs references it yet. A job
+ * that waits for slots has only its JARs and, with Flink's own HA, its job graph. A job that an old copy of the
+ * daemon's store lacks (gc/store_gaps.h) may have nothing within the search. */
+#include "maintenance/roots/stored_parts.h"
+
+#include "base/date.h"
+#include "base/mutant.h"
+#include "base/uri.h"
+#include "loop/clock.h"
+#include "maintenance/storage/confinement.h"
+
+#include <stdio.h>
+
+bool hf_stored_starts_note(struct hf_stored_roots *stored, const char *key, const char *cluster,
+                           enum hf_stored_start_file kind, const char *uri)
+{
+    static const char *const names[] = {"jar", "graph", "checkpoint"};
+
+    if (json_object_get(stored->starts, key) == NULL)
+        json_object_set_new_nocheck(stored->starts, key, json_object());
+    json_t *job = json_object_get(stored->starts, key);
+    return json_object_set_new(job, "cluster", json_string_nocheck(cluster)) == 0 &&
+           json_object_set_new(job, names[kind], json_string_nocheck(uri)) == 0;
+}
+
+json_t *hf_stored_roots_awaited(const struct hf_stored_roots *stored)
+{
+    json_auto_t *paths = json_object();
+    const char *key;
+    json_t *job;
+
+    json_object_foreach(stored->starts, key, job)
+    {
+        const char *uri = json_string_value(json_object_get(job, "graph"));
+        if (uri != NULL && json_object_get(job, "checkpoint") == NULL &&
+            json_object_set_nocheck(paths, hf_uri_parse(uri).path,
+                                    json_object_get(job, "cluster")) != 0)
+            return NULL;
+    }
+    return json_incref(paths);
+}
+
+/* An unknown time counts as the present. 0: the job has ended. */
+static uint64_t submission_ms(struct hf_stored_roots *stored, json_t *job)
+{
+    struct hf_gc_entry entry;
+
+    if (json_object_get(job, "ms") != NULL)
+        return (uint64_t)json_integer_value(json_object_get(job, "ms"));
+    const char *jar = json_string_value(json_object_get(job, "jar"));
+    const enum hf_status status = hf_files_by_uri_look(stored->options.storages, jar, &entry, NULL);
+    const uint64_t now_ms = hf_clock_wall_ms();
+    uint64_t ms = status == HF_NOT_FOUND ? 0 : now_ms;
+    if (status == HF_OK && entry.modified_ms != 0 && entry.modified_ms < now_ms)
+        ms = entry.modified_ms;
+    json_object_set_new(job, "ms", json_integer((json_int_t)ms));
+    return ms;
+}
+
+void hf_stored_roots_each_submission(struct hf_stored_roots *stored,
+                                     void (*visit)(void *arg, struct hf_store_gap period),
+                                     void *arg)
+{
+    const struct hf_confinement *confinement = hf_confinement_set(NULL);
+    const struct hf_store_gaps *gaps = &stored->services.gaps;
+    const uint64_t now_ms = hf_clock_wall_ms();
+    const char *key;
+    json_t *job;
+
+    for (const struct hf_store_gap *gap = gaps->at; gap < gaps->at + gaps->count; gap++) {
+        if (gap->until_ms + HF_STORED_LOST_JOB_MS > now_ms &&
+            hf_store_gaps_age_start(gaps, gap->from_ms, now_ms) >= gap->until_ms)
+            visit(arg, *gap);
+    }
+    json_object_foreach(stored->starts, key, job)
+    {
+        if (json_object_get(job, "graph") != NULL || json_object_get(job, "checkpoint") != NULL)
+            continue;
+        const uint64_t ms = submission_ms(stored, job);
+        if (ms + HF_STORED_LOST_JOB_MS > now_ms)
+            visit(arg, (struct hf_store_gap){ms, ms});
+    }
+    hf_confinement_set(confinement);
+}
+
+uint64_t hf_stored_roots_kept_until(const struct hf_stored_roots *stored, uint64_t written_ms)
+{
+    const struct hf_store_gaps *gaps = &stored->services.gaps;
+    const uint64_t now_ms = hf_clock_wall_ms();
+    uint64_t latest_ms = hf_store_gaps_restored_ms(gaps, now_ms);
+    const char *job;
+    json_t *time;
+
+    json_object_foreach(stored->submitted, job, time)
+    {
+        const uint64_t ms =
+            hf_store_gaps_age_start(gaps, (uint64_t)json_integer_value(time), now_ms);
+        latest_ms = ms > latest_ms ? ms : latest_ms;
+    }
+    const uint64_t until_ms = latest_ms + HF_STORED_LOST_JOB_MS;
+    return latest_ms != 0 && written_ms <= latest_ms && now_ms < until_ms &&
+                   !HF_MUTANT(stored_ignores_lost_jobs)
+               ? until_ms
+               : 0;
+}
+
+enum hf_status hf_stored_refuse_until(uint64_t until_ms, struct hf_error *err)
+{
+    char until[32];
+
+    if (until_ms == 0)
+        return HF_OK;
+    return hf_error_set(
+        err, HF_CONFLICT,
+        "the daemon's store may lack a job that has started from this snapshot, as after a "
+        "restore. If no such job exists, add --unclaimed, or wait until %s",
+        hf_date_text(until_ms, HF_DATE_RFC3339, until, sizeof until));
+}
+
+const char *hf_stored_roots_advice(const struct hf_stored_roots *stored, const char *cluster,
+                                   char out[HF_ERROR_TEXT_MAX])
+{
+    snprintf(
+        out, HF_ERROR_TEXT_MAX,
+        "If the job has ended, delete its day-old HA files with `holdfast gc run --ha-folder DIR "
+        "--ended-cluster %.60s --holdfast` (or --kubernetes -A or --zookeeper, and --apply). If "
+        "the cluster runs, %s",
+        cluster,
+        stored->has_gap_files
+            ? "use --sole instead of --ended-cluster, 30 days after the daemon's outage or restore"
+            : "omit --ended-cluster");
+    return out;
+}
