@@ -105,7 +105,7 @@ static void warn_of_postponement(struct mirroring *m, uint64_t until_ms)
         return;
     m->postponed_until_ms = until_ms;
     hf_cli_warn(
-        "expired restore points are kept until %s at the latest, because an unlisted job may start "
+        "expired restore points are kept until %s, because an unlisted job may start "
         "from them: "
         "the daemon's store was restored or had an outage, or the storage has the JARs of such a "
         "job",

@@ -175,6 +175,8 @@ int hf_cli_survey_end(const struct hf_survey *survey)
                     survey->unread_results.text);
     if (survey->unexplained[0] != '\0')
         hf_cli_warn("jobs are kept because " HF_SURVEY_UNEXPLAINED, survey->unexplained);
+    if (survey->waiting[0] != '\0')
+        hf_cli_warn("not checked: %s", survey->waiting);
     if (survey->has_gap_files)
         hf_cli_warn(
             "HA files show jobs that the daemon's store may lack, as after a restore. Submit "

@@ -233,10 +233,10 @@ static enum hf_status check_files(struct hf_mirror_removal *r, const struct hf_m
 
     if (cluster != NULL)
         hf_file_set_keep(set, HF_CONFLICT,
-                         "the job may not have ended: the cluster %.200s has HA files for it. Name "
-                         "that cluster's HA service, or remove them with `holdfast gc run "
-                         "--ha-folder`",
-                         cluster);
+                         "the job may not have ended, or another job may start from it: the "
+                         "cluster %.60s has HA files for it. Name "
+                         "that cluster's HA service. %s",
+                         cluster, hf_stored_roots_advice(search->stored, cluster, why));
     for (size_t i = 0; i < set->count; i++) {
         const char *name = set->files[i].uri + strlen(set->uri) + 1;
         enum hf_status status = hf_gc_path_in(path, err, s->path, name);
@@ -268,6 +268,9 @@ static enum hf_status check_files(struct hf_mirror_removal *r, const struct hf_m
                 hf_stored_roots_kept_until(search->stored, hf_mirror_point_time(&s->points[i])),
                 &lost) != HF_OK)
             hf_file_set_keep(set, HF_CONFLICT, "%s", lost.text);
+        else if (hf_stored_roots_waiting(search->stored, hf_mirror_point_time(&s->points[i]),
+                                         why) != NULL)
+            hf_file_set_keep(set, HF_CONFLICT, "%s, or add --unclaimed", why);
     }
     const char *gap =
         hf_text_or(hf_recheck_not_checked(&r->deleter.recheck),

@@ -614,7 +614,8 @@ static enum hf_status take_survey(struct surveying *s, const struct hf_survey *s
     if (r->not_checked[0] == '\0')
         hf_text_copy(r->not_checked, sizeof r->not_checked,
                      hf_text_or(survey->not_checked,
-                                hf_text_or(survey->skipped_why, survey->extent.left_out)));
+                                hf_text_or(survey->skipped_why,
+                                           hf_text_or(survey->waiting, survey->extent.left_out))));
     enum hf_status status = hf_retention_check_sources(survey, err);
     if (status != HF_OK || !r->is_deleted)
         return status;

@@ -182,9 +182,12 @@ const char *hf_stored_roots_corrupt_neighbour(const struct hf_stored_roots *stor
 json_t *hf_stored_roots_awaited(const struct hf_stored_roots *stored);
 /* Visits the periods of the last HF_STORED_LOST_JOB_MS in which a job with an unknown restore path may have been
  * submitted: each gap, and the moment of each unexplained job that has only JARs. */
-void hf_stored_roots_each_submission(struct hf_stored_roots *stored,
+void hf_stored_roots_each_submission(const struct hf_stored_roots *stored,
                                      void (*visit)(void *arg, struct hf_store_gap period),
                                      void *arg);
+/* Describes such a job with only JARs that was submitted at or after this time. NULL: there is none. */
+const char *hf_stored_roots_waiting(const struct hf_stored_roots *stored, uint64_t written_ms,
+                                    char out[HF_ERROR_TEXT_MAX]);
 /* After a restore of the daemon's store, or with JARs from a gap, a job that the store lacks may use anything from
  * before the daemon's start. Returns until when something that was written at this time is kept for it, or 0. */
 uint64_t hf_stored_roots_kept_until(const struct hf_stored_roots *stored, uint64_t written_ms);

@@ -5,6 +5,7 @@
 
 #include "base/date.h"
 #include "base/mutant.h"
+#include "base/text.h"
 #include "base/uri.h"
 #include "loop/clock.h"
 #include "maintenance/storage/confinement.h"
@@ -40,15 +41,19 @@ json_t *hf_stored_roots_awaited(const struct hf_stored_roots *stored)
     return json_incref(paths);
 }
 
-/* An unknown time counts as the present. 0: the job has ended. */
-static uint64_t submission_ms(struct hf_stored_roots *stored, json_t *job)
+/* An unknown time counts as the present. 0: the job has other files than JARs, or has ended. */
+static uint64_t submission_ms(const struct hf_stored_roots *stored, json_t *job)
 {
     struct hf_gc_entry entry;
 
+    if (json_object_get(job, "graph") != NULL || json_object_get(job, "checkpoint") != NULL)
+        return 0;
     if (json_object_get(job, "ms") != NULL)
         return (uint64_t)json_integer_value(json_object_get(job, "ms"));
     const char *jar = json_string_value(json_object_get(job, "jar"));
+    const struct hf_confinement *confinement = hf_confinement_set(NULL);
     const enum hf_status status = hf_files_by_uri_look(stored->options.storages, jar, &entry, NULL);
+    hf_confinement_set(confinement);
     const uint64_t now_ms = hf_clock_wall_ms();
     uint64_t ms = status == HF_NOT_FOUND ? 0 : now_ms;
     if (status == HF_OK && entry.modified_ms != 0 && entry.modified_ms < now_ms)
@@ -57,11 +62,10 @@ static uint64_t submission_ms(struct hf_stored_roots *stored, json_t *job)
     return ms;
 }
 
-void hf_stored_roots_each_submission(struct hf_stored_roots *stored,
+void hf_stored_roots_each_submission(const struct hf_stored_roots *stored,
                                      void (*visit)(void *arg, struct hf_store_gap period),
                                      void *arg)
 {
-    const struct hf_confinement *confinement = hf_confinement_set(NULL);
     const struct hf_store_gaps *gaps = &stored->services.gaps;
     const uint64_t now_ms = hf_clock_wall_ms();
     const char *key;
@@ -74,13 +78,34 @@ void hf_stored_roots_each_submission(struct hf_stored_roots *stored,
     }
     json_object_foreach(stored->starts, key, job)
     {
-        if (json_object_get(job, "graph") != NULL || json_object_get(job, "checkpoint") != NULL)
-            continue;
         const uint64_t ms = submission_ms(stored, job);
         if (ms + HF_STORED_LOST_JOB_MS > now_ms)
             visit(arg, (struct hf_store_gap){ms, ms});
     }
-    hf_confinement_set(confinement);
+}
+
+const char *hf_stored_roots_waiting(const struct hf_stored_roots *stored, uint64_t written_ms,
+                                    char out[HF_ERROR_TEXT_MAX])
+{
+    char shown[256];
+    const char *key;
+    json_t *job;
+
+    json_object_foreach(stored->starts, key, job)
+    {
+        const uint64_t ms = submission_ms(stored, job);
+        if (ms < written_ms || ms + HF_STORED_LOST_JOB_MS <= hf_clock_wall_ms())
+            continue;
+        snprintf(
+            out, HF_ERROR_TEXT_MAX,
+            "the unlisted job %.32s of cluster %s has only JARs, so it may be waiting to start "
+            "from any "
+            "earlier snapshot. Name its HA service",
+            key,
+            hf_text_show(json_string_value(json_object_get(job, "cluster")), shown, sizeof shown));
+        return out;
+    }
+    return NULL;
 }
 
 uint64_t hf_stored_roots_kept_until(const struct hf_stored_roots *stored, uint64_t written_ms)

@@ -198,6 +198,11 @@ void hf_survey_links_close(struct hf_surveying *s)
 
     if (links == NULL)
         return;
+    for (size_t i = 0; links->stored != NULL && i < s->is.count && s->is.waiting[0] == '\0'; i++) {
+        if (s->is.directories[i]->is_expired)
+            (void)hf_stored_roots_waiting(links->stored, s->is.directories[i]->last_write_ms,
+                                          s->is.waiting);
+    }
     if (links->stored != NULL)
         s->is.extent = *hf_stored_roots_extent(links->stored);
     hf_stored_roots_free(links->stored);

@@ -199,6 +199,8 @@ struct hf_survey {
      * checkpoint since, or else the last moment of a restored store's gap. Any earlier snapshot may be a restore
      * path. 0: neither exists. */
     uint64_t lost_submission_ms;
+    /* See hf_stored_roots_waiting. "": no job waits, or nothing has expired. */
+    char waiting[HF_ERROR_TEXT_MAX];
     /* HA files from a gap belong to a job that no source lists. */
     bool has_gap_files;
     /* The failure of `check_sources`, which has kept jobs from counting as ended. */
