@@ -145,14 +145,12 @@ enum hf_status hf_stored_refuse_until(uint64_t until_ms, struct hf_error *err)
 const char *hf_stored_roots_advice(const struct hf_stored_roots *stored, const char *cluster,
                                    char out[HF_ERROR_TEXT_MAX])
 {
-    snprintf(
-        out, HF_ERROR_TEXT_MAX,
-        "If the job has ended, delete its day-old HA files with `holdfast gc run --ha-folder DIR "
-        "--ended-cluster %.60s --holdfast` (or --kubernetes -A or --zookeeper, and --apply). If "
-        "the cluster runs, %s",
-        cluster,
-        stored->has_gap_files
-            ? "use --sole instead of --ended-cluster, 30 days after the daemon's outage or restore"
-            : "omit --ended-cluster");
+    snprintf(out, HF_ERROR_TEXT_MAX,
+             "If the job ended a day ago, run `holdfast gc run --ha-folder DIR --ended-cluster "
+             "%.60s --holdfast` "
+             "(or other HA sources and --apply). If the cluster runs, %s",
+             cluster,
+             stored->has_gap_files ? "use --sole instead, 30 days after the outage or restore"
+                                   : "omit --ended-cluster");
     return out;
 }
