@@ -11,7 +11,6 @@
 #include "cli/checkpoints/gc_plan.h"
 #include "cli/checkpoints/gc_tree.h"
 #include "cli/common/confirm.h"
-#include "cli/common/installation.h"
 #include "cli/common/output.h"
 #include "cli/common/roots.h"
 #include "cli/common/space.h"
@@ -346,10 +345,6 @@ static int run_delete(struct hf_cli *cli)
         hf_cli_unused(cli, &err, "--%s for a checkpoint",
                       opt->min_age.given ? "min-age" : "to-config") != HF_OK)
         return hf_cli_fail(&err);
-    if (opt->unclaimed && !hf_cli_daemon_is_source(cli) && opt->zookeeper == NULL &&
-        hf_installation_options(cli)->zookeeper == NULL &&
-        hf_cli_unused(cli, &err, "--unclaimed for a checkpoint without --holdfast") != HF_OK)
-        return hf_cli_fail(&err);
     return hf_cli_checkpoint_run(cli, delete_checkpoint);
 }
 
@@ -420,8 +415,8 @@ const struct hf_cli_command hf_command_checkpoints_delete = {
                .help = "keep restore points if the job has a younger checkpoint (default: 1h)"},
               {"unclaimed",
                .help = "confirm that no job uses a restore point that was claimed or whose source "
-                       "cannot be searched, the restore path of an ended job, or a snapshot from "
-                       "before a restore of the daemon's store"},
+                       "cannot be searched, the restore path of an ended job, or a snapshot that "
+                       "is kept for an unlisted job"},
               {"to-config", .help = "holdfastd configuration file for the mirror's storage, if "
                                     "--config describes that of the job"}},
     .examples = {{"checkpoints delete /checkpoints/JOB_ID/chk-16",

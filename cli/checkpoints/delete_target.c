@@ -45,10 +45,7 @@ static void warn_of_ha_files(const struct hf_stored_roots *stored, const char *c
 {
     const char *cluster = hf_stored_roots_pointer(stored, checkpoint);
     const char *unread = hf_stored_roots_unread(stored);
-    char waiting[HF_ERROR_TEXT_MAX];
 
-    if (hf_stored_roots_waiting(stored, 0, waiting) != NULL)
-        hf_cli_warn("not checked: %s", waiting);
     if (cluster != NULL)
         hf_cli_warn(
             "not checked: whether cluster %s has ended. Its HA files point to this checkpoint, and "

@@ -164,6 +164,22 @@ void hf_cli_survey_check_order(const struct hf_survey *survey, const struct hf_s
     }
 }
 
+static void warn_of_waiting_job(const struct hf_survey *survey)
+{
+    const struct hf_survey_awaited awaited = hf_survey_count_awaited(survey);
+
+    if (awaited.postponed > 0)
+        hf_cli_warn(
+            "%zu job(s) or savepoint(s) are kept because %s. If that job does not use "
+            "them, run `holdfast gc run --folder DIR` with your retention and --unclaimed",
+            awaited.postponed, survey->waiting.text);
+    if (awaited.expired > 0)
+        hf_cli_warn(
+            "not checked: %zu job(s) or savepoint(s) expire because they are 7 days "
+            "overdue, although %s",
+            awaited.expired, survey->waiting.text);
+}
+
 int hf_cli_survey_end(const struct hf_survey *survey)
 {
     if (survey->not_checked[0] != '\0')
@@ -175,8 +191,7 @@ int hf_cli_survey_end(const struct hf_survey *survey)
                     survey->unread_results.text);
     if (survey->unexplained[0] != '\0')
         hf_cli_warn("jobs are kept because " HF_SURVEY_UNEXPLAINED, survey->unexplained);
-    if (survey->waiting[0] != '\0')
-        hf_cli_warn("not checked: %s", survey->waiting);
+    warn_of_waiting_job(survey);
     if (survey->has_gap_files)
         hf_cli_warn(
             "HA files show jobs that the daemon's store may lack, as after a restore. Submit "

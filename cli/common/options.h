@@ -84,7 +84,7 @@ enum hf_cli_option_class {
     X(also, "also", 0, LIST, OWN, "DIR", \
       "a savepoint or checkpoint to keep, with all files that it references (repeatable)") \
     X(unclaimed, "unclaimed", 0, FLAG, OWN, NULL, \
-      "confirm that no job has claimed the shared files that are kept as MAYBE_CLAIMED") \
+      "confirm that no job has claimed the shared files that are kept as MAYBE_CLAIMED, or waits to start from an expired snapshot") \
     X(unrelated, "unrelated", 0, LIST, OWN, "CLUSTER", \
       "confirm that the unreadable checkpoints of this NAMESPACE/CLUSTER do not use the job's files (repeatable)") \
     X(config, "config", 0, TEXT, OWN, "FILE", \

@@ -402,7 +402,7 @@ const struct hf_cli_command hf_command_clusters_delete = {
                    "checkpoints)"},
               {"unclaimed", .needs = "with-files",
                .help = "confirm that no job uses the files of a checkpoint or restore point that "
-                       "is gone, or that is from before a restore of the daemon's store"},
+                       "is gone, or that is kept for an unlisted job"},
               {"all-namespaces", .needs = "kubernetes kubeconfig context",
                .help = "require the jobs and workloads of all Kubernetes namespaces to be checked"},
               WITH_FILES("all-namespaces"),

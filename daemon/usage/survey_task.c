@@ -357,6 +357,16 @@ static void log_claims(const struct hf_survey *survey)
                     hf_log_quote(survey->uri).text, jobs);
 }
 
+static void log_waiting_job(const struct hf_survey *survey)
+{
+    const struct hf_survey_awaited awaited = hf_survey_count_awaited(survey);
+
+    if (awaited.postponed + awaited.expired > 0)
+        hf_log_warn("retention.waiting_job", "directory=%s kept=%zu expired=%zu cause=%s",
+                    hf_log_quote(survey->uri).text, awaited.postponed, awaited.expired,
+                    hf_log_quote(survey->waiting.text).text);
+}
+
 static void retain(struct survey_task *task)
 {
     struct hf_retention_outcome *outcome = &task->outcome;
@@ -381,6 +391,7 @@ static void retain(struct survey_task *task)
     hf_reference_cache_free(task->cache);
     (void)collector_pause(task, false, NULL);
     log_claims(task->survey);
+    log_waiting_job(task->survey);
     if (outcome->files > 0 && task->survey->extent.left_out[0] != '\0')
         hf_log_warn("retention.not_searched", "directory=%s cause=%s",
                     hf_log_quote(task->order.directory.uri).text,

@@ -197,7 +197,6 @@ enum hf_status hf_deletion_prepare(const struct hf_deletion_request *request,
     if (status == HF_OK)
         status = check_unexplained(request, evidence, err);
     if (status == HF_OK && written_ms != 0 && evidence->stored != NULL && !request->is_unclaimed)
-        status =
-            hf_stored_refuse_until(hf_stored_roots_kept_until(evidence->stored, written_ms), err);
+        status = hf_stored_roots_check_snapshot(evidence->stored, written_ms, err);
     return status == HF_OK ? hf_gc_target_ready(target, err) : status;
 }

@@ -442,6 +442,20 @@ static bool check_cluster_directory(struct hf_retirement *r, const char *uri, co
     return false;
 }
 
+/* Writes high-availability.storageDir, and the cluster's directory in it. */
+static bool locate_ha(const struct hf_retirement *r, char out_home[HF_GC_FILES_PATH_MAX],
+                      char out_cluster[HF_GC_FILES_PATH_MAX])
+{
+    char uri[HF_GC_FILES_PATH_MAX];
+
+    if (!spell(r->storage_dir, out_home) ||
+        !hf_ha_blob_directory(out_home, strchr(r->cluster, '/'), uri, sizeof uri) ||
+        !spell(uri, out_cluster))
+        return false;
+    hf_location_parent(out_cluster, out_cluster);
+    return true;
+}
+
 static void plan_ha(struct hf_retirement *r, struct hf_file_sets *sets)
 {
     const char *id = strchr(r->cluster, '/');
@@ -451,11 +465,7 @@ static void plan_ha(struct hf_retirement *r, struct hf_file_sets *sets)
     const char *key;
     json_t *value;
 
-    if (!spell(r->storage_dir, home) || !hf_ha_blob_directory(home, id, uri, sizeof uri) ||
-        !spell(uri, cluster))
-        return;
-    hf_location_parent(cluster, cluster);
-    if (!check_cluster_directory(r, cluster, home, sets))
+    if (!locate_ha(r, home, cluster) || !check_cluster_directory(r, cluster, home, sets))
         return;
     json_object_foreach(r->jobs, key, value)
     {
@@ -502,18 +512,23 @@ static bool is_newest_recorded(const json_t *entry, const struct hf_survey_direc
     return false;
 }
 
-/* As hf_stored_roots_kept_until, for any checkpoint in the directory. */
-static uint64_t kept_until_ms(const struct hf_survey *survey, const struct hf_survey_directory *d)
+/* As hf_stored_roots_check_snapshot, for each checkpoint in the directory. */
+static enum hf_status check_snapshots(const struct hf_survey *survey,
+                                      const struct hf_survey_directory *d, struct hf_error *err)
 {
     const uint64_t until_ms = hf_store_gaps_age_start(&survey->services.gaps,
                                                       survey->lost_submission_ms, survey->now_ms) +
                               HF_STORED_LOST_JOB_MS;
+    enum hf_status status = HF_OK;
 
-    for (size_t i = 0; survey->lost_submission_ms != 0 && i < d->checkpoint_count; i++) {
-        if (d->checkpoints[i].written_ms <= survey->lost_submission_ms && survey->now_ms < until_ms)
-            return until_ms;
+    for (size_t i = 0; status == HF_OK && i < d->checkpoint_count; i++) {
+        const uint64_t written_ms = d->checkpoints[i].written_ms;
+        const bool is_kept = survey->lost_submission_ms != 0 &&
+                             written_ms <= survey->lost_submission_ms && survey->now_ms < until_ms;
+        status =
+            hf_stored_check_snapshot(written_ms, is_kept ? until_ms : 0, &survey->waiting, err);
     }
-    return 0;
+    return status;
 }
 
 static void expire(void *arg, struct hf_survey *survey)
@@ -542,8 +557,7 @@ static void expire(void *arg, struct hf_survey *survey)
                      hf_text_or(d->note,
                                 "another cluster or an earlier entry of the trash has a "
                                 "job with this ID, or a file is dated in the future"));
-        } else if (!s->retirement->is_unclaimed &&
-                   hf_stored_refuse_until(kept_until_ms(survey, d), &lost) != HF_OK) {
+        } else if (!s->retirement->is_unclaimed && check_snapshots(survey, d, &lost) != HF_OK) {
             keep_job(s->retirement, d->job, lost.text);
         }
         if (d->has_copy)
@@ -614,8 +628,7 @@ static enum hf_status take_survey(struct surveying *s, const struct hf_survey *s
     if (r->not_checked[0] == '\0')
         hf_text_copy(r->not_checked, sizeof r->not_checked,
                      hf_text_or(survey->not_checked,
-                                hf_text_or(survey->skipped_why,
-                                           hf_text_or(survey->waiting, survey->extent.left_out))));
+                                hf_text_or(survey->skipped_why, survey->extent.left_out)));
     enum hf_status status = hf_retention_check_sources(survey, err);
     if (status != HF_OK || !r->is_deleted)
         return status;
@@ -631,18 +644,22 @@ static enum hf_status plan_checkpoints(struct hf_retirement *r, const char *home
     hf_auto_free struct hf_survey_known_job *known =
         hf_calloc(json_object_size(r->jobs) + 1, sizeof *known);
     struct surveying s = {r, home};
-    struct hf_survey_options options = {.uri = home,
-                                        .storages = r->storages,
-                                        .roots = roots,
-                                        .loader = hf_retirement_roots(r),
-                                        .is_unclaimed = r->is_unclaimed,
-                                        .known = known,
-                                        .registrations = r->registrations,
-                                        .cache = r->cache,
-                                        .has_min_age = true,
-                                        .is_for_deletion = r->is_deleted,
-                                        .expire = expire,
-                                        .expire_arg = &s};
+    char storage_dir[HF_GC_FILES_PATH_MAX];
+    char cluster[HF_GC_FILES_PATH_MAX];
+    struct hf_survey_options options = {
+        .uri = home,
+        .storages = r->storages,
+        .roots = roots,
+        .loader = hf_retirement_roots(r),
+        .is_unclaimed = r->is_unclaimed,
+        .deleted_cluster = locate_ha(r, storage_dir, cluster) ? cluster : NULL,
+        .known = known,
+        .registrations = r->registrations,
+        .cache = r->cache,
+        .has_min_age = true,
+        .is_for_deletion = r->is_deleted,
+        .expire = expire,
+        .expire_arg = &s};
     json_auto_t *found = json_object();
     struct hf_survey *survey = NULL;
     struct hf_error why = {0};

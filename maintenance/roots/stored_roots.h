@@ -185,14 +185,29 @@ json_t *hf_stored_roots_awaited(const struct hf_stored_roots *stored);
 void hf_stored_roots_each_submission(const struct hf_stored_roots *stored,
                                      void (*visit)(void *arg, struct hf_store_gap period),
                                      void *arg);
-/* Describes such a job with only JARs that was submitted at or after this time. NULL: there is none. */
-const char *hf_stored_roots_waiting(const struct hf_stored_roots *stored, uint64_t written_ms,
-                                    char out[HF_ERROR_TEXT_MAX]);
+/* The latest of those jobs that have only JARs. Any earlier snapshot may be its restore path. */
+struct hf_stored_waiting {
+    uint64_t submitted_ms; /* 0: there is none */
+    char text[HF_ERROR_TEXT_MAX];
+};
+/* `has_left` recognizes JARs that an ended job has left. It may be NULL. */
+struct hf_stored_waiting hf_stored_roots_waiting(const struct hf_stored_roots *stored,
+                                                 bool (*has_left)(const void *arg, const char *jar,
+                                                                  const char *job,
+                                                                  uint64_t submitted_ms),
+                                                 const void *arg);
 /* After a restore of the daemon's store, or with JARs from a gap, a job that the store lacks may use anything from
  * before the daemon's start. Returns until when something that was written at this time is kept for it, or 0. */
 uint64_t hf_stored_roots_kept_until(const struct hf_stored_roots *stored, uint64_t written_ms);
-/* For an explicit deletion. HF_CONFLICT, unless `until_ms` is 0. */
-HF_MUST_USE enum hf_status hf_stored_refuse_until(uint64_t until_ms, struct hf_error *err);
+/* For the explicit deletion of a snapshot that was written at `written_ms`. HF_CONFLICT: `kept_until_ms` is not 0, or
+ * the waiting job may start from the snapshot. */
+HF_MUST_USE enum hf_status hf_stored_check_snapshot(uint64_t written_ms, uint64_t kept_until_ms,
+                                                    const struct hf_stored_waiting *waiting,
+                                                    struct hf_error *err);
+/* The same, with the results of the two functions above. */
+HF_MUST_USE enum hf_status hf_stored_roots_check_snapshot(const struct hf_stored_roots *stored,
+                                                          uint64_t written_ms,
+                                                          struct hf_error *err);
 /* Writes how to remove the unexplained HA files of a cluster, and returns `out`. */
 const char *hf_stored_roots_advice(const struct hf_stored_roots *stored, const char *cluster,
                                    char out[HF_ERROR_TEXT_MAX]);

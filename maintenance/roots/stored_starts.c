@@ -84,28 +84,35 @@ void hf_stored_roots_each_submission(const struct hf_stored_roots *stored,
     }
 }
 
-const char *hf_stored_roots_waiting(const struct hf_stored_roots *stored, uint64_t written_ms,
-                                    char out[HF_ERROR_TEXT_MAX])
+struct hf_stored_waiting hf_stored_roots_waiting(const struct hf_stored_roots *stored,
+                                                 bool (*has_left)(const void *arg, const char *jar,
+                                                                  const char *job,
+                                                                  uint64_t submitted_ms),
+                                                 const void *arg)
 {
-    char shown[256];
+    struct hf_stored_waiting latest = {0};
+    char id[HF_GC_JOB_SIZE + 1];
+    char shown[64];
     const char *key;
     json_t *job;
 
     json_object_foreach(stored->starts, key, job)
     {
+        const char *cluster = json_string_value(json_object_get(job, "cluster"));
+        const char *jar = json_string_value(json_object_get(job, "jar"));
         const uint64_t ms = submission_ms(stored, job);
-        if (ms < written_ms || ms + HF_STORED_LOST_JOB_MS <= hf_clock_wall_ms())
+        snprintf(id, sizeof id, "%s", key);
+        if (ms <= latest.submitted_ms || ms + HF_STORED_LOST_JOB_MS <= hf_clock_wall_ms() ||
+            (has_left != NULL && has_left(arg, jar, id, ms)) ||
+            HF_MUTANT(stored_ignores_waiting_jobs))
             continue;
-        snprintf(
-            out, HF_ERROR_TEXT_MAX,
-            "the unlisted job %.32s of cluster %s has only JARs, so it may be waiting to start "
-            "from any "
-            "earlier snapshot. Name its HA service",
-            key,
-            hf_text_show(json_string_value(json_object_get(job, "cluster")), shown, sizeof shown));
-        return out;
+        latest.submitted_ms = ms;
+        snprintf(latest.text, sizeof latest.text,
+                 "the unlisted job %s of cluster %s has only JARs, so it may be waiting to start "
+                 "from any earlier snapshot. Name its HA service",
+                 id, hf_text_show(cluster, shown, sizeof shown));
     }
-    return NULL;
+    return latest;
 }
 
 uint64_t hf_stored_roots_kept_until(const struct hf_stored_roots *stored, uint64_t written_ms)
@@ -129,17 +136,32 @@ uint64_t hf_stored_roots_kept_until(const struct hf_stored_roots *stored, uint64
                : 0;
 }
 
-enum hf_status hf_stored_refuse_until(uint64_t until_ms, struct hf_error *err)
+enum hf_status hf_stored_check_snapshot(uint64_t written_ms, uint64_t kept_until_ms,
+                                        const struct hf_stored_waiting *waiting,
+                                        struct hf_error *err)
 {
     char until[32];
 
-    if (until_ms == 0)
-        return HF_OK;
-    return hf_error_set(
-        err, HF_CONFLICT,
-        "the daemon's store may lack a job that has started from this snapshot, as after a "
-        "restore. If no such job exists, add --unclaimed, or wait until %s",
-        hf_date_text(until_ms, HF_DATE_RFC3339, until, sizeof until));
+    if (kept_until_ms != 0)
+        return hf_error_set(
+            err, HF_CONFLICT,
+            "the daemon's store may lack a job that has started from this snapshot, as after a "
+            "restore. If no such job exists, add --unclaimed, or wait until %s",
+            hf_date_text(kept_until_ms, HF_DATE_RFC3339, until, sizeof until));
+    if (waiting->submitted_ms != 0 && written_ms <= waiting->submitted_ms)
+        return hf_error_set(err, HF_CONFLICT,
+                            "%.300s, or add --unclaimed if that job does not use this snapshot",
+                            waiting->text);
+    return HF_OK;
+}
+
+enum hf_status hf_stored_roots_check_snapshot(const struct hf_stored_roots *stored,
+                                              uint64_t written_ms, struct hf_error *err)
+{
+    const struct hf_stored_waiting waiting = hf_stored_roots_waiting(stored, NULL, NULL);
+
+    return hf_stored_check_snapshot(written_ms, hf_stored_roots_kept_until(stored, written_ms),
+                                    &waiting, err);
 }
 
 const char *hf_stored_roots_advice(const struct hf_stored_roots *stored, const char *cluster,

@@ -124,6 +124,15 @@ static uint64_t lost_submission_ms(const struct hf_surveying *s)
     return latest_ms;
 }
 
+static bool has_left_jars(const void *arg, const char *jar, const char *job, uint64_t submitted_ms)
+{
+    const struct hf_surveying *s = arg;
+    const char *deleted = s->options->deleted_cluster;
+
+    return (deleted != NULL && hf_path_is_below(jar, deleted)) ||
+           has_checkpoint_since(s, job, submitted_ms);
+}
+
 /* A job has not ended while HA files that no source explains reference it. */
 static enum hf_status keep_unexplained(struct hf_surveying *s, struct hf_error *err)
 {
@@ -143,6 +152,8 @@ static enum hf_status keep_unexplained(struct hf_surveying *s, struct hf_error *
     if (status == HF_OK && hf_stored_roots_unread(stored) != NULL)
         hf_surveying_skip(s, hf_stored_roots_unread(stored), true);
     s->is.lost_submission_ms = lost_submission_ms(s);
+    if (!s->options->is_unclaimed)
+        s->is.waiting = hf_stored_roots_waiting(stored, has_left_jars, s);
     s->is.has_gap_files = hf_stored_roots_has_gap_files(stored);
     for (size_t i = 0; status == HF_OK && i < s->job_count; i++) {
         struct hf_survey_directory *d = &s->jobs[i]->is;
@@ -198,11 +209,6 @@ void hf_survey_links_close(struct hf_surveying *s)
 
     if (links == NULL)
         return;
-    for (size_t i = 0; links->stored != NULL && i < s->is.count && s->is.waiting[0] == '\0'; i++) {
-        if (s->is.directories[i]->is_expired)
-            (void)hf_stored_roots_waiting(links->stored, s->is.directories[i]->last_write_ms,
-                                          s->is.waiting);
-    }
     if (links->stored != NULL)
         s->is.extent = *hf_stored_roots_extent(links->stored);
     hf_stored_roots_free(links->stored);

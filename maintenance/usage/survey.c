@@ -191,6 +191,28 @@ enum hf_status hf_survey_find(const struct hf_survey_options *options, struct hf
     return survey_make(options, false, out, err);
 }
 
+bool hf_survey_may_be_awaited(const struct hf_survey *survey,
+                              const struct hf_survey_directory *directory)
+{
+    for (size_t i = 0; survey->waiting.submitted_ms != 0 && i < directory->checkpoint_count; i++) {
+        if (directory->checkpoints[i].written_ms <= survey->waiting.submitted_ms)
+            return true;
+    }
+    return false;
+}
+
+struct hf_survey_awaited hf_survey_count_awaited(const struct hf_survey *survey)
+{
+    struct hf_survey_awaited awaited = {0};
+
+    for (size_t i = 0; i < survey->count; i++) {
+        const struct hf_survey_directory *d = survey->directories[i];
+        awaited.postponed += d->is_postponed && hf_survey_may_be_awaited(survey, d);
+        awaited.expired += d->is_expired && hf_survey_may_be_awaited(survey, d);
+    }
+    return awaited;
+}
+
 void hf_survey_forget_files(struct hf_survey *survey)
 {
     for (size_t i = 0; i < survey->count; i++)

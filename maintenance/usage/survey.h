@@ -142,7 +142,8 @@ struct hf_survey_directory {
      * writes to the directory or may have claimed a checkpoint there, or if any file of a savepoint
      * may be needed. */
     bool is_expired;
-    /* Set by `expire`, with a note: it is old enough, but waits because of a gap (gc/store_gaps.h). */
+    /* Set by `expire`, with a note: it is old enough, but waits because of a gap (gc/store_gaps.h) or of the
+     * survey's `waiting` job. */
     bool is_postponed;
     /* Set by `expire` if it knows that the job completed no checkpoint after `newest`. */
     bool has_last_checkpoint;
@@ -199,8 +200,8 @@ struct hf_survey {
      * checkpoint since, or else the last moment of a restored store's gap. Any earlier snapshot may be a restore
      * path. 0: neither exists. */
     uint64_t lost_submission_ms;
-    /* See hf_stored_roots_waiting. "": no job waits, or nothing has expired. */
-    char waiting[HF_ERROR_TEXT_MAX];
+    /* Zeroed with `is_unclaimed`. */
+    struct hf_stored_waiting waiting;
     /* HA files from a gap belong to a job that no source lists. */
     bool has_gap_files;
     /* The failure of `check_sources`, which has kept jobs from counting as ended. */
@@ -259,8 +260,11 @@ struct hf_survey_options {
     struct hf_roots_loader loader;
     /* The user states that no HA service knows the jobs, which then count as ended. */
     bool is_without_ha;
-    /* The user states that no job has claimed a checkpoint that is gone (maintenance/sweep/claims.h). */
+    /* The user states that no job has claimed a checkpoint that is gone (maintenance/sweep/claims.h), and that
+     * none waits to start from a snapshot. */
     bool is_unclaimed;
+    /* The HA directory of the cluster that is being deleted, whose JARs show no waiting job. May be NULL. */
+    const char *deleted_cluster;
     /* The store and ID of the run that is deleting, or NULL. Its plan may be only in the state directory. */
     struct hf_gc_store *store;
     const char *run_id;
@@ -326,6 +330,16 @@ typedef enum hf_status (*hf_survey_visit)(void *arg, const struct hf_gc_entry *e
                                           enum hf_gc_reason reason);
 HF_MUST_USE enum hf_status hf_survey_each_file(const struct hf_survey_directory *directory,
                                                hf_survey_visit visit, void *arg);
+
+/* Whether the survey's `waiting` job may start from a checkpoint or savepoint in the directory. */
+bool hf_survey_may_be_awaited(const struct hf_survey *survey,
+                              const struct hf_survey_directory *directory);
+/* How many of those directories a retention has postponed, and how many have expired. */
+struct hf_survey_awaited {
+    size_t postponed;
+    size_t expired;
+};
+struct hf_survey_awaited hf_survey_count_awaited(const struct hf_survey *survey);
 
 /* Frees the listing, for a caller that needs only the sums. hf_survey_each_file then finds no file. */
 void hf_survey_forget_files(struct hf_survey *survey);

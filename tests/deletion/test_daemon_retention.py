@@ -446,6 +446,18 @@ class DaemonRetention(Retention):
         self.prune()
         self.assert_deleted(imported)
 
+    def test_the_daemon_keeps_and_logs_what_a_waiting_job_may_start_from(self):
+        checkpoint, _ = self.ended(self.cp1, days=31)
+        self.jar("standby", f"job_{JOB_B}")
+        self.storage.snapshot()
+        self.configure()
+        self.turn()
+        self.assert_intact(checkpoint)
+        self.assertRegex(read(self.daemon.log), b"retention.waiting_job .*kept=1 expired=0")
+        self.clock.advance(wall=8 * DAY)
+        self.turn()
+        self.assert_deleted(checkpoint + "/_metadata")
+
     def test_prune_waits_with_the_daemon_if_only_the_storage_shows_an_old_copy(self):
         """The copy is too recent for a gap, and lacks the import of an old checkpoint."""
         self.ended(self.cp2, days=0)

@@ -670,18 +670,15 @@ class JobsFromMirrors(MirrorScenario):
             self.prepare(*line)
             self.assertEqual(self.numbers_outside(), [6])
 
-    def test_deletions_report_an_unlisted_job_that_has_only_jars(self):
+    def test_a_mirrors_directory_remains_for_an_unlisted_job_that_has_only_jars(self):
         series = os.path.dirname(self.mirrored(1))
-        other = self.checkpoint(f"{self.cp2}/{FIXED_ID}", 1)
         self.storage.snapshot()
         self.clock.advance(wall=2 * DAY)
-        self.storage.write(f"{self.storage.ha_directory}/standby/blob/job_{JOB_B}/blob_p-1", b"jar")
+        self.jar("standby", f"job_{JOB_B}")
         self.storage.snapshot()
         deletion = "checkpoints", "delete", self.uri(series), "--ended", "--holdfast"
-        for command, code in ((deletion, 5), (("checkpoints", "delete", self.uri(other), "--ended", "--holdfast"), 0),
-                              (("prune", self.uri(self.cp1), "--older-than", "1d", "--holdfast", "--yes"), 0)):
-            result = self.attempt(*command)
-            self.assertEqual((result.code, f"job {JOB_B} of cluster standby has only JARs" in result.output, self.numbers()), (code, True, [1]))
+        result = self.attempt(*deletion)
+        self.assertEqual((result.code, f"job {JOB_B} of cluster standby has only JARs" in result.output, self.numbers()), (5, True, [1]))
         self.prepare(*deletion, "--unclaimed", "--yes")
         self.assert_deleted(series)
 
