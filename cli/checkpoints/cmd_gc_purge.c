@@ -225,6 +225,7 @@ static enum hf_status count(struct hf_gc_purging *p, struct hf_cli_number older_
                                                     .storages = &evidence->storages,
                                                     .cache = evidence->cache,
                                                     .registrations = hf_gc_registrations(cli)},
+                                        .is_unclaimed = cli->opt.unclaimed,
                                         .mode = HF_GC_COUNT,
                                         .now_ms = hf_clock_wall_ms(),
                                         .older_ms = hf_cli_number_or(older_than, HF_CLI_PURGE_MS)},
@@ -347,7 +348,7 @@ const struct hf_cli_command hf_command_gc_purge = {
     .run = run_gc_purge,
     .options = HF_CLI_DAEMON HF_CLI_HA_SOURCE
     "holdfast namespace all-namespaces storage unrelated config state-dir job-folder folder "
-    "ha-folder "
+    "ha-folder unclaimed "
     "older-than",
     .changes = true,
     .confirms = true,
@@ -361,6 +362,9 @@ const struct hf_cli_command hf_command_gc_purge = {
           .help = "the checkpoint directory of one job; runs of other jobs are excluded"},
          {"ha-folder",
           .help = "the high-availability.storageDir directory of `gc run --ha-folder`"},
+         {"unclaimed", .excludes = "ha-folder",
+          .help = "confirm that no job waits to start from a snapshot in the trash, or needs the "
+                  "restore path of an ended job"},
          {"older-than",
           .help =
               "purge only runs that are older than this (default: 7d, or any age if ID is given)"}},
@@ -370,5 +374,5 @@ const struct hf_cli_command hf_command_gc_purge = {
               {5, "another run holds the lock, or a job needs a file in the trash"},
               {8,
                "a named HA service, or a checkpoint that may reference a file in the trash, cannot "
-               "be read, or a YARN application may be about to restore one"}},
+               "be read, or an unlisted job or a YARN application may be about to restore one"}},
 };

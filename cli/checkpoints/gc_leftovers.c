@@ -11,6 +11,7 @@
 #include "cli/common/ha_sources.h"
 #include "cli/common/output.h"
 #include "cli/common/roots.h"
+#include "maintenance/inventory/run_records.h"
 #include "maintenance/roots/hidden_clusters.h"
 
 #include <string.h>
@@ -74,6 +75,8 @@ static enum hf_status take_roots(struct finding *f, const struct hf_roots *roots
                 "%.200s; to select the directory, use --ended-cluster %.100s",
                 f->ended, root->cluster, f->ended_name, f->ended);
         status = hf_gc_refs_add(&f->known, last_segment(root->cluster));
+        if (status == HF_OK && root->kind == HF_ROOT_WRITER)
+            status = hf_storage_dir_activity(f->dir, HF_BYTES_OF_STRING(root->cluster), UINT64_MAX);
         if (status == HF_OK && root->uri[0] != '\0')
             status = hf_storage_dir_name(f->dir, HF_BYTES_OF_STRING(root->uri));
         if (status == HF_OK && root->object[0] != '\0')
@@ -120,11 +123,35 @@ static enum hf_status take_registration(struct finding *f, const json_t *cluster
     char place[HF_GC_FILES_PATH_MAX];
     enum hf_status status = has_leader ? take_leader(f, id) : HF_OK;
 
+    if (status == HF_OK)
+        status = hf_storage_dir_activity(f->dir, HF_BYTES_OF_STRING(id),
+                                         (uint64_t)hf_json_int(cluster, "registered_ms"));
     if (status == HF_OK && f->cli->opt.holdfast && storage[0] != '\0' &&
         hf_gc_target_path(f->target, storage, place) != NULL &&
         strcmp(place, f->target->roots[0]) == 0 &&
         !has_handle_since(f, id, has_leader ? (uint64_t)hf_json_int(cluster, "registered_ms") : 0))
         status = hf_storage_dir_prove(f->dir, HF_BYTES_OF_STRING(id));
+    return status;
+}
+
+/* Without the runs, which an older daemon lacks, more files are kept. */
+static enum hf_status take_runs(struct finding *f)
+{
+    json_auto_t *answer = NULL;
+    enum hf_status status = HF_OK;
+    struct hf_error ignored;
+    const json_t *run;
+    size_t i;
+
+    if (hf_cli_get_all(f->cli, "/v1/runs?limit=5000", &answer, &ignored) != HF_OK)
+        return HF_OK;
+    json_array_foreach(json_object_get(answer, "runs"), i, run)
+    {
+        if (status == HF_OK && strcmp(hf_cli_text(run, "ha", ""), "holdfast") == 0)
+            status =
+                hf_storage_dir_activity(f->dir, HF_BYTES_OF_STRING(hf_cli_text(run, "cluster", "")),
+                                        hf_run_record_last_ms(run));
+    }
     return status;
 }
 
@@ -140,7 +167,7 @@ static enum hf_status take_registrations(struct finding *f, struct hf_error *err
         if (status == HF_OK)
             status = take_registration(f, cluster);
     }
-    return status;
+    return status == HF_OK ? take_runs(f) : status;
 }
 
 /* ------------------------------------------------------------- evidence against the options */

@@ -292,6 +292,12 @@ void hf_gc_cli_plan_summary(struct hf_gc_cli_plan *p)
                     "named HA service references. Name that job's service, or pass --sole if its "
                     "HA metadata was deleted",
                     p->plan.count[HF_GC_HA_OTHER_JOB]);
+    if (p->plan.count[HF_GC_HA_LATER] > 0)
+        hf_cli_warn("%" PRIu64
+                    " file(s) are kept because they are newer than the last activity of "
+                    "their stopped cluster, which may have moved to another daemon. If it has not, "
+                    "run `holdfast gc run --ha-folder DIR` with your HA sources and --sole",
+                    p->plan.count[HF_GC_HA_LATER]);
     if (p->plan.count[HF_GC_MAYBE_CLAIMED] > 0)
         hf_cli_warn("%" PRIu64 " file(s) are kept: " HF_CLAIM_NOTE,
                     p->plan.count[HF_GC_MAYBE_CLAIMED]);

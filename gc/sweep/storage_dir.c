@@ -35,7 +35,11 @@ struct hf_storage_dir {
     struct hf_gc_refs proven_objects;
     /* Clusters whose metadata names an object that an import wrote. It proves nothing at all. */
     struct hf_gc_refs imported_objects;
-    struct hf_job_results results;
+    struct hf_newest_times results;
+    /* The last time at which each cluster is known to have run on a service that was read. */
+    struct hf_newest_times activity;
+    /* The series and fencing token of each referenced checkpoint object. */
+    struct hf_gc_refs writers;
     /* Clusters whose directory has an imported handle file that no metadata references, or
      * whose metadata references no other handle file. */
     struct hf_gc_refs imported;
@@ -80,6 +84,7 @@ struct hf_storage_dir *hf_storage_dir_new(const struct hf_storage_dir_settings *
     if (settings->ended != NULL)
         dir->ended = HF_BYTES_OF_STRING(settings->ended + strspn(settings->ended, "/"));
     hf_gc_refs_init(&dir->names, HF_STORAGE_DIR_NAMES_MAX);
+    hf_gc_refs_init(&dir->writers, HF_STORAGE_DIR_NAMES_MAX);
     hf_gc_refs_init(&dir->jobs, HF_STORAGE_DIR_NAMES_MAX);
     hf_gc_refs_init(&dir->alive, HF_STORAGE_DIR_CLUSTERS_MAX);
     hf_gc_refs_init(&dir->unreadable, HF_STORAGE_DIR_CLUSTERS_MAX);
@@ -102,7 +107,9 @@ void hf_storage_dir_free(struct hf_storage_dir *dir)
     hf_gc_refs_release(&dir->proven);
     hf_gc_refs_release(&dir->proven_objects);
     hf_gc_refs_release(&dir->imported_objects);
-    hf_job_results_release(&dir->results);
+    hf_newest_times_release(&dir->results);
+    hf_newest_times_release(&dir->activity);
+    hf_gc_refs_release(&dir->writers);
     hf_gc_refs_release(&dir->imported);
     hf_gc_refs_release(&dir->with_other_job);
     hf_free(dir);
@@ -203,6 +210,17 @@ static bool is_object_name(struct hf_bytes name, bool *out_is_imported)
     const struct hf_bytes token = take_field(&name);
     *out_is_imported = hf_bytes_equal(token, HF_BYTES_OF_STRING("0"));
     return is_decimal(token) && hf_hex_is(name, SUFFIX_DIGITS);
+}
+
+/* "<series>-<fencing token>" of an object's name, which identifies one leadership of one run. */
+static struct hf_bytes writer_of(struct hf_bytes name)
+{
+    take_field(&name);
+    take_field(&name);
+    const uint8_t *start = name.data;
+    take_field(&name);
+    take_field(&name);
+    return (struct hf_bytes){start, (size_t)(name.data - start)};
 }
 
 static bool is_objects(struct hf_bytes name)
@@ -357,6 +375,30 @@ enum hf_status hf_storage_dir_prove(struct hf_storage_dir *dir, struct hf_bytes 
     return hf_gc_refs_add(&dir->proven, slashes_trim(cluster));
 }
 
+enum hf_status hf_storage_dir_activity(struct hf_storage_dir *dir, struct hf_bytes cluster,
+                                       uint64_t ms)
+{
+    cluster = slashes_trim(cluster);
+    for (size_t i = 0; i < cluster.size; i++) {
+        if ((i == 0 || cluster.data[i - 1] == '/') &&
+            !hf_newest_times_raise(&dir->activity,
+                                   (struct hf_bytes){cluster.data + i, cluster.size - i}, ms))
+            return HF_NO_MEMORY;
+    }
+    return HF_OK;
+}
+
+enum hf_status hf_storage_dir_show_time(struct hf_storage_dir *dir, const struct hf_gc_file *file)
+{
+    const struct place place = place_parse(file);
+
+    if (!is_named(dir, &place) || place.is_imported)
+        return HF_OK;
+    if (!hf_newest_times_raise(&dir->activity, place.cluster, file->modified_ms))
+        return HF_NO_MEMORY;
+    return place.form == FORM_OBJECT ? hf_gc_refs_add(&dir->writers, writer_of(place.name)) : HF_OK;
+}
+
 enum hf_status hf_storage_dir_show(struct hf_storage_dir *dir, const struct hf_gc_file *file)
 {
     struct place place = place_find(dir, file);
@@ -497,6 +539,21 @@ static enum hf_gc_reason judge_folder(const struct hf_storage_dir *dir, const st
     return HF_GC_FOLDER;
 }
 
+/* A job on the plugin has no job graph on the storage. If a stopped cluster has moved to another daemon, only the times of
+ * its JARs and checkpoint objects show that. */
+static bool may_be_of_later_service(const struct hf_storage_dir *dir, const struct place *place,
+                                    uint64_t modified_ms)
+{
+    const bool is_of_job = place->form == FORM_OBJECT
+                               ? !hf_gc_refs_has(&dir->writers, writer_of(place->name))
+                               : place->form == FORM_BLOB && place->id.size > 0;
+
+    return is_of_job && !dir->settings.sole && !is_ended(dir, place->cluster) &&
+           !hf_gc_refs_has(&dir->alive, place->cluster) &&
+           modified_ms > hf_newest_times_get(&dir->activity, place->cluster) &&
+           !HF_MUTANT(leftovers_ignore_later_services);
+}
+
 enum hf_gc_reason hf_storage_dir_judge(const struct hf_storage_dir *dir,
                                        const struct hf_gc_file *file)
 {
@@ -533,6 +590,8 @@ enum hf_gc_reason hf_storage_dir_judge(const struct hf_storage_dir *dir,
         return HF_GC_HA_GAP;
     if (!is_old(s, start_ms))
         return HF_GC_HA_YOUNG;
+    if (may_be_of_later_service(dir, &place, file->modified_ms))
+        return HF_GC_HA_LATER;
     /* Blobs of no job cannot be told apart by job ids: the cluster may still serve them. */
     if (place.form == FORM_BLOB && place.id.size == 0 && sure != HF_GC_HA_ENDED)
         return HF_GC_HA_NO_JOB;

@@ -105,6 +105,15 @@ HF_MUST_USE enum hf_status hf_storage_dir_job(struct hf_storage_dir *dir, struct
 HF_MUST_USE enum hf_status hf_storage_dir_prove(struct hf_storage_dir *dir,
                                                 struct hf_bytes cluster);
 
+/* Reports a time at which the cluster ran on a service that was read. UINT64_MAX: it runs. JARs and checkpoint objects
+ * from after the last such time may be those of another service. */
+HF_MUST_USE enum hf_status hf_storage_dir_activity(struct hf_storage_dir *dir,
+                                                   struct hf_bytes cluster, uint64_t ms);
+/* Call for each file below the folder, after the metadata was reported. The time of a referenced file counts as
+ * activity of its cluster. */
+HF_MUST_USE enum hf_status hf_storage_dir_show_time(struct hf_storage_dir *dir,
+                                                    const struct hf_gc_file *file);
+
 /* Call for each file below the folder, after the metadata was reported: finds the
  * clusters whose metadata names a file that is there. HF_TOO_LARGE: more clusters than
  * the limit. */

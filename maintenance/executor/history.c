@@ -667,7 +667,27 @@ struct need_check {
     struct walk *walk;
     /* Covers the directories of the plan. */
     struct hf_recheck own;
+    bool has_waiting;
+    struct hf_stored_waiting waiting;
 };
+
+/* A retention moves an overdue snapshot to the trash although a job may be waiting to start from it. Only the jobs
+ * from before that run count, so that later submissions cannot keep its trash for ever. */
+static const struct hf_stored_waiting *awaiting_job(struct need_check *c,
+                                                    const struct hf_recheck *recheck,
+                                                    const struct hf_gc_plan_entry *entry)
+{
+    const struct hf_gc_history *run = &c->walk->run;
+
+    if (!run->head.is_tree || !hf_gc_is_metadata(entry->path) || c->purging->purge->is_unclaimed)
+        return NULL;
+    if (!c->has_waiting)
+        c->waiting = hf_recheck_waiting(recheck, run->marks.changed_ms);
+    c->has_waiting = true;
+    return c->waiting.submitted_ms != 0 && entry->modified_ms <= c->waiting.submitted_ms
+               ? &c->waiting
+               : NULL;
+}
 
 /* HF_EXISTS: a root needs the file or may need it, and only the trash has it. The run may have read
  * fewer sources than the purge. */
@@ -694,7 +714,11 @@ static enum hf_status check_not_needed(void *arg, const struct hf_gc_plan_entry 
     }
     if (status == HF_OK && need.root != NULL && need.root->ended_ms != 0)
         status = hf_recheck_file(&c->own, path, &need, c->walk->err);
-    if (status != HF_OK || need.root == NULL ||
+    const struct hf_stored_waiting *waiting =
+        status == HF_OK && need.kind == HF_NOT_NEEDED
+            ? awaiting_job(c, is_shared && !p->is_shared_too_large ? &p->shared : &c->own, entry)
+            : NULL;
+    if (status != HF_OK || (need.root == NULL && waiting == NULL) ||
         (need.kind == HF_NEED_UNKNOWN && HF_MUTANT(purge_ignores_unreadable_roots)))
         return status;
     status =
@@ -706,8 +730,13 @@ static enum hf_status check_not_needed(void *arg, const struct hf_gc_plan_entry 
         snprintf(held->id, sizeof held->id, "%s", c->walk->run.id);
         snprintf(held->path, sizeof held->path, "%.*s", (int)sizeof held->path - 1, path);
         const size_t used = strlen(hf_need_text(&need, held->why, sizeof held->why));
-        if (need.kind == HF_NEEDED && strcmp(need.root->source, HF_SOURCE_STORAGE) == 0 &&
-            need.root->cluster[0] != '\0')
+        if (waiting != NULL)
+            snprintf(held->why, sizeof held->why,
+                     "%.300s, or run `holdfast gc purge` with --unclaimed if no such job uses this "
+                     "snapshot",
+                     waiting->text);
+        else if (need.kind == HF_NEEDED && strcmp(need.root->source, HF_SOURCE_STORAGE) == 0 &&
+                 need.root->cluster[0] != '\0')
             snprintf(held->why + used, sizeof held->why - used,
                      ". If a crash has left those HA files, delete them first with `holdfast gc "
                      "run --ha-folder DIR`, and name all HA services");

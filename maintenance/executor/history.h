@@ -119,6 +119,8 @@ struct hf_gc_purge {
      * storage. */
     struct hf_executor_sources sources;
     const char *uri;
+    /* The user states that no unlisted job waits to start from a snapshot in the trash. */
+    bool is_unclaimed;
     /* Out: the plans that were kept for a root that needs a file, and for one that cannot be read. */
     struct hf_gc_held needed;
     struct hf_gc_held unknown;

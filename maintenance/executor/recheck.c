@@ -197,6 +197,12 @@ enum hf_status hf_recheck_file(struct hf_recheck *r, const char *path, struct hf
     return HF_OK;
 }
 
+struct hf_stored_waiting hf_recheck_waiting(const struct hf_recheck *r, uint64_t until_ms)
+{
+    return r->stored != NULL ? hf_stored_roots_waiting(r->stored, until_ms)
+                             : (struct hf_stored_waiting){0};
+}
+
 const char *hf_recheck_not_checked(const struct hf_recheck *r)
 {
     const char *gap = r->references != NULL ? hf_references_not_checked(r->references) : "";

@@ -155,3 +155,14 @@ bool hf_run_record_has_ended(const json_t *record)
     return strcmp(status, "finished") == 0 || strcmp(status, "canceled") == 0 ||
            strcmp(status, "failed") == 0;
 }
+
+uint64_t hf_run_record_last_ms(const json_t *run)
+{
+    const json_int_t times[] = {hf_json_int(run, "started_at"), hf_json_int(run, "ended_at"),
+                                hf_json_int(json_object_get(run, "last_checkpoint"), "time")};
+    json_int_t latest = 0;
+
+    for (size_t i = 0; i < HF_COUNT_OF(times); i++)
+        latest = times[i] > latest ? times[i] : latest;
+    return (uint64_t)latest;
+}

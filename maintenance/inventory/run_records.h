@@ -38,5 +38,7 @@ enum { HF_RUN_CLUSTER_SIZE = 1024 };
 const char *hf_run_record_cluster(const json_t *record, char out[HF_RUN_CLUSTER_SIZE]);
 /* The daemon puts the clusters of its ZooKeeper tree into the namespace "default". */
 bool hf_is_same_cluster(const char *a, const char *b);
+/* The latest time in the record of a run: that of its start, its last checkpoint or its end. 0: it has none. */
+uint64_t hf_run_record_last_ms(const json_t *run);
 
 #endif

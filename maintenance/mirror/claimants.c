@@ -58,7 +58,7 @@ static enum hf_status search_begin(struct hf_mirror_claimants *c, struct hf_mirr
     else
         search_release(search);
     json_object_foreach(status == HF_OK ? c->ended_jobs : NULL, job, value)
-        hf_stored_roots_explain_end(search->stored, c->ended_cluster, job);
+        hf_stored_roots_explain_end(search->stored, c->ended_cluster, job, 0);
     hf_roots_release(&roots);
     return status;
 }

@@ -240,7 +240,7 @@ static enum hf_status check_no_ha(const struct hf_survey *survey, struct hf_erro
 static enum hf_status expire_old(const struct hf_retention *retention, struct hf_survey *survey,
                                  struct hf_error *err)
 {
-    struct hf_job_results results = {0};
+    struct hf_newest_times results = {0};
     enum hf_status status = HF_OK;
 
     for (size_t i = 0; status == HF_OK && i < survey->count; i++) {
@@ -268,7 +268,7 @@ static enum hf_status expire_old(const struct hf_retention *retention, struct hf
                   hf_job_results_is_superseded(&results, HF_BYTES_OF_STRING(directory->path), 0)))
             expire_by_age(retention, survey, directory, retention->jobs);
     }
-    hf_job_results_release(&results);
+    hf_newest_times_release(&results);
     return status == HF_OK ? HF_OK : hf_error_set(err, status, "out of memory");
 }
 

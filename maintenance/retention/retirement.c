@@ -358,6 +358,7 @@ struct ha_listing {
     /* The times of the newest checkpoint object that the cluster lists, and of the newest other one. */
     uint64_t own_ms;
     uint64_t other_ms;
+    uint64_t jar_ms;
 };
 
 static enum hf_status on_ha_file(void *arg, const struct hf_gc_entry *entry)
@@ -372,6 +373,8 @@ static enum hf_status on_ha_file(void *arg, const struct hf_gc_entry *entry)
         return HF_OK;
     if (is_object && entry->modified_ms > *ms)
         *ms = entry->modified_ms;
+    if (!is_object && entry->modified_ms > l->jar_ms)
+        l->jar_ms = entry->modified_ms;
     hf_file_set_add(l->sets, l->set, entry);
     return HF_OK;
 }
@@ -386,15 +389,39 @@ static enum hf_status list_directory(const struct hf_retirement *r, const char *
     return status == HF_OK ? files->ops->list(files, path, false, visit, arg, err) : status;
 }
 
-static void plan_ha_directory(struct hf_retirement *r, const char *job, const char *uri,
-                              const char *home, struct hf_file_sets *sets)
+/* The latest time at which the job is known to have run in this cluster. 0: there is none. */
+static uint64_t last_run_ms(const struct hf_retirement *r, const char *job, uint64_t object_ms)
+{
+    /* A submission uploads its JARs just before the run starts, and the storage has its own clock. */
+    enum { SKEW_MS = 60 * 1000 };
+    uint64_t latest_ms = object_ms;
+    const json_t *run;
+    size_t i;
+
+    json_array_foreach(r->runs, i, run)
+    {
+        if (!is_own_run(r, run) || strcmp(hf_json_text(run, "job_id"), job) != 0)
+            continue;
+        const uint64_t started_ms = (uint64_t)hf_json_int(run, "started_at");
+        uint64_t ms = hf_run_record_last_ms(run);
+        if (started_ms != 0 && ms == started_ms && object_ms == 0)
+            ms += SKEW_MS;
+        latest_ms = ms > latest_ms ? ms : latest_ms;
+    }
+    return latest_ms;
+}
+
+/* Returns the time of the newest checkpoint object that the cluster lists. A JAR that is newer than `run_ms`, unless
+ * that is 0, keeps the job. */
+static uint64_t plan_ha_directory(struct hf_retirement *r, const char *job, const char *uri,
+                                  const char *home, uint64_t run_ms, struct hf_file_sets *sets)
 {
     char spelled[HF_GC_FILES_PATH_MAX];
     struct ha_listing l = {.retirement = r, .sets = sets};
     struct hf_error why = {0};
 
     if (!spell(uri, spelled) || !hf_path_is_below(spelled, home))
-        return;
+        return 0;
     l.set = hf_file_sets_add(sets, strstr(spelled, "/blob/") != NULL ? "JARs" : "HA files", job,
                              spelled, home);
     enum hf_status status =
@@ -406,6 +433,11 @@ static void plan_ha_directory(struct hf_retirement *r, const char *job, const ch
                  "the job has a newer checkpoint object than the cluster has recorded, so it may "
                  "have moved to another daemon. If it has not, remove the object with `holdfast gc "
                  "run --ha-folder`");
+    if (run_ms != 0 && l.jar_ms > run_ms && !r->is_unclaimed)
+        keep_job(r, job,
+                 "the job has a JAR from after its last recorded activity, so it may be waiting to "
+                 "start on another daemon. If it is not, add --unclaimed");
+    return l.own_ms;
 }
 
 static enum hf_status on_cluster_entry(void *arg, const struct hf_gc_entry *entry)
@@ -469,15 +501,16 @@ static void plan_ha(struct hf_retirement *r, struct hf_file_sets *sets)
         return;
     json_object_foreach(r->jobs, key, value)
     {
+        uint64_t object_ms = 0;
         if (hf_gc_path(uri, NULL, "%s/checkpoints_%s", cluster, key) == HF_OK)
-            plan_ha_directory(r, key, uri, home, sets);
+            object_ms = plan_ha_directory(r, key, uri, home, 0, sets);
         hf_ha_jar_directory(home, id, "job", key, uri, sizeof uri);
-        plan_ha_directory(r, key, uri, home, sets);
+        plan_ha_directory(r, key, uri, home, last_run_ms(r, key, object_ms), sets);
     }
     json_object_foreach(r->jars, key, value)
     {
         if (json_object_get(r->jobs, json_string_value(value)) == NULL)
-            plan_ha_directory(r, json_string_value(value), key, home, sets);
+            plan_ha_directory(r, json_string_value(value), key, home, 0, sets);
     }
 }
 
@@ -644,22 +677,18 @@ static enum hf_status plan_checkpoints(struct hf_retirement *r, const char *home
     hf_auto_free struct hf_survey_known_job *known =
         hf_calloc(json_object_size(r->jobs) + 1, sizeof *known);
     struct surveying s = {r, home};
-    char storage_dir[HF_GC_FILES_PATH_MAX];
-    char cluster[HF_GC_FILES_PATH_MAX];
-    struct hf_survey_options options = {
-        .uri = home,
-        .storages = r->storages,
-        .roots = roots,
-        .loader = hf_retirement_roots(r),
-        .is_unclaimed = r->is_unclaimed,
-        .deleted_cluster = locate_ha(r, storage_dir, cluster) ? cluster : NULL,
-        .known = known,
-        .registrations = r->registrations,
-        .cache = r->cache,
-        .has_min_age = true,
-        .is_for_deletion = r->is_deleted,
-        .expire = expire,
-        .expire_arg = &s};
+    struct hf_survey_options options = {.uri = home,
+                                        .storages = r->storages,
+                                        .roots = roots,
+                                        .loader = hf_retirement_roots(r),
+                                        .is_unclaimed = r->is_unclaimed,
+                                        .known = known,
+                                        .registrations = r->registrations,
+                                        .cache = r->cache,
+                                        .has_min_age = true,
+                                        .is_for_deletion = r->is_deleted,
+                                        .expire = expire,
+                                        .expire_arg = &s};
     json_auto_t *found = json_object();
     struct hf_survey *survey = NULL;
     struct hf_error why = {0};

@@ -38,6 +38,8 @@ struct ha_path {
     bool is_settled;
     /* Its time is known, and in no gap. */
     bool is_outside_gaps;
+    /* UINT64_MAX: unknown, or not looked up. */
+    uint64_t written_ms;
 };
 
 static bool take_job(struct hf_bytes name, const char *prefix, struct ha_path *out)
@@ -53,7 +55,7 @@ static bool take_job(struct hf_bytes name, const char *prefix, struct ha_path *o
 
 static struct ha_path parse(const char *path)
 {
-    struct ha_path ha = {.kind = NOT_HA};
+    struct ha_path ha = {.kind = NOT_HA, .written_ms = UINT64_MAX};
     struct hf_bytes at[4] = {{0}}; /* the last segment first */
     const char *end = path + strlen(path);
     size_t cluster = 0;
@@ -172,9 +174,21 @@ void hf_stored_ha_explain(struct hf_stored_roots *stored, const struct hf_root *
 }
 
 void hf_stored_roots_explain_end(struct hf_stored_roots *stored, const char *cluster,
-                                 const char *job)
+                                 const char *job, uint64_t ended_ms)
 {
-    explain(stored, "ended", cluster, job);
+    char key[KEY_SIZE];
+
+    key_of("ended", cluster, job, key);
+    json_object_set_new_nocheck(stored->ends, key, json_integer((json_int_t)ended_ms));
+}
+
+/* NULL: no source has recorded the end of the file's job. */
+static const json_t *end_of(const struct hf_stored_roots *stored, const struct ha_path *ha)
+{
+    char key[KEY_SIZE];
+
+    key_of("ended", ha->cluster, ha->job, key);
+    return ha->kind == JARS || ha->kind == OBJECTS ? json_object_get(stored->ends, key) : NULL;
 }
 
 /* Crashes leave many completedCheckpoint files, and the job graph shows the same job. */
@@ -197,8 +211,11 @@ static bool may_be_of_lost_run(const struct hf_stored_roots *stored, const struc
 
 static bool is_job_explained(const struct hf_stored_roots *stored, const struct ha_path *ha)
 {
+    const json_t *end = end_of(stored, ha);
+    const uint64_t ended_ms = (uint64_t)json_integer_value(end);
+
     return (ha->job[0] != '\0' && is_explained(stored, "job", ha->cluster, ha->job)) ||
-           (ha->kind <= OBJECTS && is_explained(stored, "ended", ha->cluster, ha->job));
+           (end != NULL && (ended_ms == 0 || ha->written_ms <= ended_ms));
 }
 
 static bool is_unexplained(const struct hf_stored_roots *stored, const struct ha_path *ha)
@@ -535,6 +552,8 @@ static bool check_time(struct hf_stored_roots *stored, const char *uri, struct h
     const uint64_t now_ms = hf_clock_wall_ms();
 
     ha->is_settled = ha->is_outside_gaps = status == HF_NOT_FOUND;
+    if (ha->is_settled || written_ms != 0)
+        ha->written_ms = written_ms;
     if (ha->is_settled)
         return true;
     const uint64_t gap_ms = time_in_gap(&stored->services.gaps, written_ms);
@@ -573,6 +592,7 @@ static enum hf_status read_file(struct hf_stored_roots *stored, const char *uri,
     struct hf_error why = {0};
 
     const bool needs_time = is_cluster_explained(stored, "running", &ha) ||
+                            end_of(stored, &ha) != NULL ||
                             (stored->services.gaps.count > 0 && ha.kind != COMPLETED_CHECKPOINT);
     if (needs_time && is_unexplained(stored, &ha) && !check_time(stored, uri, &ha))
         return HF_NO_MEMORY;

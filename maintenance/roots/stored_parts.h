@@ -39,9 +39,11 @@ struct hf_stored_roots {
     bool reads_ha;
     struct hf_gc_refs explained;
     json_t *unexplained;
+    /* The times of hf_stored_roots_explain_end, by cluster and job. */
+    json_t *ends;
     /* The same without the checkpoint objects. */
     json_t *unexplained_by_flink;
-    /* See hf_stored_roots_submitted_in_gaps. */
+    /* {job ID: time of its newest JAR} of the unexplained JARs from a gap. */
     json_t *submitted;
     bool has_gap_files;
     /* The kinds of unexplained HA files that each job has (stored_starts.c). */

@@ -39,6 +39,7 @@ struct hf_stored_roots *hf_stored_roots_new(const struct hf_stored_options *opti
     stored->unexplained_by_flink = json_object();
     stored->submitted = json_object();
     stored->starts = json_object();
+    stored->ends = json_object();
     stored->pointed = json_object();
     stored->borrowed = json_object();
     stored->restored = json_object();
@@ -50,7 +51,7 @@ struct hf_stored_roots *hf_stored_roots_new(const struct hf_stored_options *opti
         stored->unexplained_by_flink != NULL && stored->pointed != NULL &&
         stored->borrowed != NULL && stored->restored != NULL && stored->retained != NULL &&
         stored->retainers != NULL && stored->corrupt != NULL && stored->submitted != NULL &&
-        stored->starts != NULL)
+        stored->starts != NULL && stored->ends != NULL)
         return stored;
     hf_stored_roots_free(stored);
     return NULL;
@@ -103,6 +104,7 @@ void hf_stored_roots_free(struct hf_stored_roots *stored)
     json_decref(stored->unexplained_by_flink);
     json_decref(stored->submitted);
     json_decref(stored->starts);
+    json_decref(stored->ends);
     json_decref(stored->pointed);
     json_decref(stored->borrowed);
     json_decref(stored->restored);
@@ -120,6 +122,7 @@ void hf_stored_roots_explain(struct hf_stored_roots *stored, const struct hf_roo
     stored->services = roots->services;
     stored->has_asked_registrations = false;
     hf_gc_refs_release(&stored->explained);
+    json_object_clear(stored->ends);
     json_object_clear(stored->known);
     json_object_clear(stored->loans);
     for (size_t i = 0; i < roots->count; i++) {
@@ -477,11 +480,6 @@ const char *hf_stored_roots_unexplained(const struct hf_stored_roots *stored, co
 
     return HF_MUTANT(stored_ignores_ha_files) ? NULL
                                               : json_string_value(json_object_get(jobs, job));
-}
-
-json_t *hf_stored_roots_submitted_in_gaps(const struct hf_stored_roots *stored)
-{
-    return stored->submitted;
 }
 
 bool hf_stored_roots_has_gap_files(const struct hf_stored_roots *stored)

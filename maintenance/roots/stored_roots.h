@@ -47,9 +47,10 @@ void hf_stored_roots_forget(struct hf_stored_roots *stored);
 /* Takes what the HA sources list. Their checkpoint directories are searched too, and their HA files
  * count as explained. Before the first call, no HA file is read. */
 void hf_stored_roots_explain(struct hf_stored_roots *stored, const struct hf_roots *roots);
-/* The daemon has recorded the end of this job, which explains the files of the plugin. */
+/* The daemon has recorded the end of this job, which explains the files of the plugin. Files that are newer than
+ * `ended_ms` are of a later run with the same IDs on another service. 0: the time is unknown. */
 void hf_stored_roots_explain_end(struct hf_stored_roots *stored, const char *cluster,
-                                 const char *job);
+                                 const char *job, uint64_t ended_ms);
 
 /* ---------------------------------------------------------------------------- reading */
 
@@ -138,9 +139,10 @@ struct hf_need hf_stored_roots_find(struct hf_stored_roots *stored, const char *
  * Without `counts_objects`, the plugin's checkpoint objects alone are no evidence. */
 const char *hf_stored_roots_unexplained(const struct hf_stored_roots *stored, const char *job,
                                         bool counts_objects);
-/* {job ID: time of its newest JAR} of the unexplained JARs from a gap (gc/store_gaps.h). It is borrowed. */
-json_t *hf_stored_roots_submitted_in_gaps(const struct hf_stored_roots *stored);
-/* Whether such JARs, or a job graph or checkpoint object from a gap, were found. */
+/* The time of the newest unexplained JAR from a gap (gc/store_gaps.h) whose job has no checkpoint object beside it,
+ * or 0. A checkpoint directory does not count, because jobs of several clusters can have the same ID. */
+uint64_t hf_stored_roots_submitted_in_gap(const struct hf_stored_roots *stored);
+/* Whether JARs, a job graph or a checkpoint object from a gap were found. */
 bool hf_stored_roots_has_gap_files(const struct hf_stored_roots *stored);
 /* The ID of such a cluster whose HA files point to this checkpoint's directory. NULL: none. */
 const char *hf_stored_roots_pointer(const struct hf_stored_roots *stored, const char *checkpoint);
@@ -190,12 +192,9 @@ struct hf_stored_waiting {
     uint64_t submitted_ms; /* 0: there is none */
     char text[HF_ERROR_TEXT_MAX];
 };
-/* `has_left` recognizes JARs that an ended job has left. It may be NULL. */
+/* Considers the submissions up to `until_ms`. */
 struct hf_stored_waiting hf_stored_roots_waiting(const struct hf_stored_roots *stored,
-                                                 bool (*has_left)(const void *arg, const char *jar,
-                                                                  const char *job,
-                                                                  uint64_t submitted_ms),
-                                                 const void *arg);
+                                                 uint64_t until_ms);
 /* After a restore of the daemon's store, or with JARs from a gap, a job that the store lacks may use anything from
  * before the daemon's start. Returns until when something that was written at this time is kept for it, or 0. */
 uint64_t hf_stored_roots_kept_until(const struct hf_stored_roots *stored, uint64_t written_ms);

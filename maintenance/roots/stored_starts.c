@@ -15,13 +15,18 @@
 bool hf_stored_starts_note(struct hf_stored_roots *stored, const char *key, const char *cluster,
                            enum hf_stored_start_file kind, const char *uri)
 {
-    static const char *const names[] = {"jar", "graph", "checkpoint"};
-
     if (json_object_get(stored->starts, key) == NULL)
         json_object_set_new_nocheck(stored->starts, key, json_object());
     json_t *job = json_object_get(stored->starts, key);
-    return json_object_set_new(job, "cluster", json_string_nocheck(cluster)) == 0 &&
-           json_object_set_new(job, names[kind], json_string_nocheck(uri)) == 0;
+    if (json_object_set_new(job, "cluster", json_string_nocheck(cluster)) != 0)
+        return false;
+    if (kind != HF_STORED_JAR)
+        return json_object_set_new(job, kind == HF_STORED_GRAPH ? "graph" : "checkpoint",
+                                   json_string_nocheck(uri)) == 0;
+    if (json_object_get(job, "jars") == NULL)
+        json_object_set_new(job, "jars", json_object());
+    json_object_del(job, "ms");
+    return json_object_set_new_nocheck(json_object_get(job, "jars"), uri, json_true()) == 0;
 }
 
 json_t *hf_stored_roots_awaited(const struct hf_stored_roots *stored)
@@ -41,25 +46,56 @@ json_t *hf_stored_roots_awaited(const struct hf_stored_roots *stored)
     return json_incref(paths);
 }
 
-/* An unknown time counts as the present. 0: the job has other files than JARs, or has ended. */
-static uint64_t submission_ms(const struct hf_stored_roots *stored, json_t *job)
+/* An unknown time counts as the present. 0: the JAR is gone. */
+static uint64_t upload_ms(const struct hf_stored_roots *stored, const char *jar)
 {
     struct hf_gc_entry entry;
+    const struct hf_confinement *confinement = hf_confinement_set(NULL);
+    const enum hf_status status = hf_files_by_uri_look(stored->options.storages, jar, &entry, NULL);
+    const uint64_t now_ms = hf_clock_wall_ms();
+
+    hf_confinement_set(confinement);
+    if (status == HF_OK && entry.modified_ms != 0 && entry.modified_ms < now_ms)
+        return entry.modified_ms;
+    return status == HF_NOT_FOUND ? 0 : now_ms;
+}
+
+/* Earlier submissions with the same job ID can have left JARs, so the newest counts. 0: the job has other files
+ * than JARs, or has ended. */
+static uint64_t submission_ms(const struct hf_stored_roots *stored, json_t *job)
+{
+    uint64_t newest_ms = 0;
+    const char *jar;
+    json_t *value;
 
     if (json_object_get(job, "graph") != NULL || json_object_get(job, "checkpoint") != NULL)
         return 0;
     if (json_object_get(job, "ms") != NULL)
         return (uint64_t)json_integer_value(json_object_get(job, "ms"));
-    const char *jar = json_string_value(json_object_get(job, "jar"));
-    const struct hf_confinement *confinement = hf_confinement_set(NULL);
-    const enum hf_status status = hf_files_by_uri_look(stored->options.storages, jar, &entry, NULL);
-    hf_confinement_set(confinement);
-    const uint64_t now_ms = hf_clock_wall_ms();
-    uint64_t ms = status == HF_NOT_FOUND ? 0 : now_ms;
-    if (status == HF_OK && entry.modified_ms != 0 && entry.modified_ms < now_ms)
-        ms = entry.modified_ms;
-    json_object_set_new(job, "ms", json_integer((json_int_t)ms));
-    return ms;
+    json_object_foreach(json_object_get(job, "jars"), jar, value)
+    {
+        const uint64_t ms = upload_ms(stored, jar);
+        newest_ms = ms > newest_ms ? ms : newest_ms;
+    }
+    json_object_set_new(job, "ms", json_integer((json_int_t)newest_ms));
+    return newest_ms;
+}
+
+uint64_t hf_stored_roots_submitted_in_gap(const struct hf_stored_roots *stored)
+{
+    uint64_t latest_ms = 0;
+    const char *key;
+    json_t *job;
+
+    json_object_foreach(stored->starts, key, job)
+    {
+        if (json_object_get(job, "jars") == NULL || json_object_get(job, "checkpoint") != NULL)
+            continue;
+        const uint64_t ms =
+            (uint64_t)json_integer_value(json_object_getn(stored->submitted, key, HF_GC_JOB_SIZE));
+        latest_ms = ms > latest_ms ? ms : latest_ms;
+    }
+    return latest_ms;
 }
 
 void hf_stored_roots_each_submission(const struct hf_stored_roots *stored,
@@ -85,33 +121,37 @@ void hf_stored_roots_each_submission(const struct hf_stored_roots *stored,
 }
 
 struct hf_stored_waiting hf_stored_roots_waiting(const struct hf_stored_roots *stored,
-                                                 bool (*has_left)(const void *arg, const char *jar,
-                                                                  const char *job,
-                                                                  uint64_t submitted_ms),
-                                                 const void *arg)
+                                                 uint64_t until_ms)
 {
     struct hf_stored_waiting latest = {0};
-    char id[HF_GC_JOB_SIZE + 1];
+    char name[128] = "";
+    char others[48] = "";
     char shown[64];
+    size_t count = 0;
     const char *key;
     json_t *job;
 
     json_object_foreach(stored->starts, key, job)
     {
         const char *cluster = json_string_value(json_object_get(job, "cluster"));
-        const char *jar = json_string_value(json_object_get(job, "jar"));
         const uint64_t ms = submission_ms(stored, job);
-        snprintf(id, sizeof id, "%s", key);
-        if (ms <= latest.submitted_ms || ms + HF_STORED_LOST_JOB_MS <= hf_clock_wall_ms() ||
-            (has_left != NULL && has_left(arg, jar, id, ms)) ||
+        if (ms == 0 || ms > until_ms || ms + HF_STORED_LOST_JOB_MS <= hf_clock_wall_ms() ||
             HF_MUTANT(stored_ignores_waiting_jobs))
             continue;
+        count++;
+        if (ms <= latest.submitted_ms)
+            continue;
         latest.submitted_ms = ms;
-        snprintf(latest.text, sizeof latest.text,
-                 "the unlisted job %s of cluster %s has only JARs, so it may be waiting to start "
-                 "from any earlier snapshot. Name its HA service",
-                 id, hf_text_show(cluster, shown, sizeof shown));
+        snprintf(name, sizeof name, "%.*s of cluster %s", (int)HF_GC_JOB_SIZE, key,
+                 hf_text_show(cluster, shown, sizeof shown));
     }
+    if (count > 1)
+        snprintf(others, sizeof others, " (like %zu other unlisted job(s))", count - 1);
+    if (count > 0)
+        snprintf(latest.text, sizeof latest.text,
+                 "the unlisted job %s%s has only JARs, so it may be waiting to start from any "
+                 "earlier snapshot. Name its HA service",
+                 name, others);
     return latest;
 }
 
@@ -158,7 +198,7 @@ enum hf_status hf_stored_check_snapshot(uint64_t written_ms, uint64_t kept_until
 enum hf_status hf_stored_roots_check_snapshot(const struct hf_stored_roots *stored,
                                               uint64_t written_ms, struct hf_error *err)
 {
-    const struct hf_stored_waiting waiting = hf_stored_roots_waiting(stored, NULL, NULL);
+    const struct hf_stored_waiting waiting = hf_stored_roots_waiting(stored, UINT64_MAX);
 
     return hf_stored_check_snapshot(written_ms, hf_stored_roots_kept_until(stored, written_ms),
                                     &waiting, err);

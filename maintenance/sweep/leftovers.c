@@ -69,10 +69,13 @@ static enum hf_status on_shown(void *arg, const struct hf_gc_entry *entry)
 
     if (is_own(entry))
         return HF_OK;
+    enum hf_status status = hf_storage_dir_show_time(s->dir, &file);
+    if (status != HF_OK)
+        return status;
     if (entry->kind == HF_GC_FILE && hf_storage_dir_is_unproven_handle(s->dir, &file) &&
         !HF_MUTANT(leftovers_trust_imported_handles))
         return handles_add(&s->referenced, entry->path);
-    enum hf_status status = hf_storage_dir_show(s->dir, &file);
+    status = hf_storage_dir_show(s->dir, &file);
     if (status != HF_OK || entry->kind != HF_GC_FILE ||
         !hf_storage_dir_is_stray_handle(s->dir, &file))
         return status;

@@ -93,44 +93,14 @@ static enum hf_status read_ha(struct hf_surveying *s, bool is_required, struct h
     return hf_concurrent_each(s->is.count, read_ha_directory, s, err);
 }
 
-/* Several clusters can have the ID of all zeros, so its directory may be that of another job. */
-static bool has_checkpoint_since(const struct hf_surveying *s, const char *job, uint64_t since_ms)
-{
-    for (size_t i = 0; i < s->job_count && job[strspn(job, "0")] != '\0'; i++) {
-        const struct hf_survey_directory *d = &s->jobs[i]->is;
-        if (strcmp(d->job, job) == 0 && d->newest != NULL && d->newest->written_ms >= since_ms &&
-            d->state != HF_SURVEY_RUNNING && d->state != HF_SURVEY_SUSPENDED)
-            return true;
-    }
-    return false;
-}
-
 /* A restored store may lack a job whose HA files are outside the search. An outage loses no job, so other gaps
  * count only with such files. */
 static uint64_t lost_submission_ms(const struct hf_surveying *s)
 {
-    json_t *submitted = hf_stored_roots_submitted_in_gaps(s->links->stored);
+    const uint64_t submitted_ms = hf_stored_roots_submitted_in_gap(s->links->stored);
     const uint64_t restored_ms = hf_store_gaps_restored_ms(&s->is.services.gaps, s->is.now_ms);
-    uint64_t latest_ms = restored_ms != 0 ? restored_ms - 1 : 0;
-    const char *job;
-    json_t *time;
 
-    json_object_foreach(submitted, job, time)
-    {
-        const uint64_t ms = (uint64_t)json_integer_value(time);
-        if (ms > latest_ms && !has_checkpoint_since(s, job, ms))
-            latest_ms = ms;
-    }
-    return latest_ms;
-}
-
-static bool has_left_jars(const void *arg, const char *jar, const char *job, uint64_t submitted_ms)
-{
-    const struct hf_surveying *s = arg;
-    const char *deleted = s->options->deleted_cluster;
-
-    return (deleted != NULL && hf_path_is_below(jar, deleted)) ||
-           has_checkpoint_since(s, job, submitted_ms);
+    return restored_ms > submitted_ms ? restored_ms - 1 : submitted_ms;
 }
 
 /* A job has not ended while HA files that no source explains reference it. */
@@ -153,7 +123,7 @@ static enum hf_status keep_unexplained(struct hf_surveying *s, struct hf_error *
         hf_surveying_skip(s, hf_stored_roots_unread(stored), true);
     s->is.lost_submission_ms = lost_submission_ms(s);
     if (!s->options->is_unclaimed)
-        s->is.waiting = hf_stored_roots_waiting(stored, has_left_jars, s);
+        s->is.waiting = hf_stored_roots_waiting(stored, UINT64_MAX);
     s->is.has_gap_files = hf_stored_roots_has_gap_files(stored);
     for (size_t i = 0; status == HF_OK && i < s->job_count; i++) {
         struct hf_survey_directory *d = &s->jobs[i]->is;
@@ -173,6 +143,26 @@ static enum hf_status keep_unexplained(struct hf_surveying *s, struct hf_error *
         s->is.unexplained = hf_text_or(s->is.unexplained, d->cluster);
     }
     return status;
+}
+
+static void explain_ends(struct hf_stored_roots *stored, const struct hf_survey_options *options)
+{
+    json_auto_t *ends = json_object();
+    char key[HF_ERROR_TEXT_MAX];
+
+    for (size_t i = 0; i < options->known_count; i++) {
+        const struct hf_survey_known_job *run = &options->known[i];
+        snprintf(key, sizeof key, "%s/%s", run->job, run->cluster);
+        if (run->ended_ms > (uint64_t)json_integer_value(json_object_get(ends, key)))
+            json_object_set_new_nocheck(ends, key, json_integer((json_int_t)run->ended_ms));
+    }
+    for (size_t i = 0; i < options->known_count; i++) {
+        const struct hf_survey_known_job *job = &options->known[i];
+        snprintf(key, sizeof key, "%s/%s", job->job, job->cluster);
+        if (job->has_ended)
+            hf_stored_roots_explain_end(stored, job->cluster, job->job,
+                                        (uint64_t)json_integer_value(json_object_get(ends, key)));
+    }
 }
 
 enum hf_status hf_survey_links_open(struct hf_surveying *s, struct hf_error *err)
@@ -195,11 +185,7 @@ enum hf_status hf_survey_links_open(struct hf_surveying *s, struct hf_error *err
     s->is.loans = json_incref(hf_stored_roots_loans(links->stored));
     if (options->roots != NULL)
         hf_stored_roots_explain(links->stored, options->roots);
-    for (size_t i = 0; i < options->known_count; i++) {
-        if (options->known[i].has_ended)
-            hf_stored_roots_explain_end(links->stored, options->known[i].cluster,
-                                        options->known[i].job);
-    }
+    explain_ends(links->stored, options);
     return keep_unexplained(s, err);
 }
 

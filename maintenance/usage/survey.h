@@ -263,8 +263,6 @@ struct hf_survey_options {
     /* The user states that no job has claimed a checkpoint that is gone (maintenance/sweep/claims.h), and that
      * none waits to start from a snapshot. */
     bool is_unclaimed;
-    /* The HA directory of the cluster that is being deleted, whose JARs show no waiting job. May be NULL. */
-    const char *deleted_cluster;
     /* The store and ID of the run that is deleting, or NULL. Its plan may be only in the state directory. */
     struct hf_gc_store *store;
     const char *run_id;

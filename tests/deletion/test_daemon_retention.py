@@ -385,16 +385,19 @@ class DaemonRetention(Retention):
             self.assert_deleted(savepoint)
 
     def test_a_job_from_a_gap_with_its_own_checkpoint_delays_no_other_snapshot(self):
-        """The checkpoint of a fixed job ID may be that of another cluster."""
-        for job in JOB_B, FIXED_ID:
+        """Without the object, the checkpoint may be that of another cluster's job with the same ID."""
+        for has_object in True, False:
             checkpoint, savepoint, copy = self.start_gap()
-            self.jar("green", f"job_{job}")
+            self.jar("green", f"job_{JOB_B}")
             self.clock.advance(wall=MINUTE)
-            own, _ = self.ended(self.cp1, job, days=0)
+            own, _ = self.ended(self.cp1, JOB_B, days=0)
+            if has_object:
+                self.storage.write(f"{self.storage.ha_directory}/green/checkpoints_{JOB_B}/checkpoint-1-0123456789ab-3-01234567",
+                                   flink_format.completed_checkpoint(1, self.uri(own), self.clock.now_ms(), True))
             self.end_gap(copy)
             self.prune()
             self.assert_intact(own)
-            self.assertEqual([os.path.exists(checkpoint), os.path.exists(savepoint)], [job == FIXED_ID] * 2)
+            self.assertEqual([os.path.exists(checkpoint), os.path.exists(savepoint)], [not has_object] * 2)
 
     def test_a_job_graph_from_a_gap_keeps_its_restore_path_although_the_cluster_runs(self):
         checkpoint, savepoint, copy = self.start_gap()

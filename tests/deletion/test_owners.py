@@ -80,8 +80,10 @@ class StorageDirectory(Scenario):
         self.assert_exist(job.checkpoints[0].handle_file)
 
     def test_control_jar_of_a_stopped_cluster_that_has_not_moved(self):
-        PluginJob(self, "orders", JOB_A, self.cp1).suspend()
+        job = PluginJob(self, "orders", JOB_A, self.cp1)
         needed, garbage = self.jar("orders", f"job_{JOB_A}"), self.jar("orders", f"job_{JOB_B}")
+        job.complete_later(1)
+        job.suspend()
         self.sweep("--holdfast")
         self.assert_exist(needed)
         self.assert_deleted(garbage)

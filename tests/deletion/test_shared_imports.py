@@ -3,7 +3,7 @@ import glob
 import itertools
 import os
 
-from tests.deletion.clock import DAY
+from tests.deletion.clock import DAY, HOUR
 from tests.deletion.programs import Fault
 from tests.deletion.scenario import JOB_A, JOB_B
 from tests.deletion.test_imports import ImportScenario
@@ -140,9 +140,10 @@ class Sweep(SharedImports):
     def test_an_imported_object_does_not_show_that_the_daemon_is_the_only_source(self):
         """The source is another daemon, whose plugin has written an object and the JAR of a later job."""
         self.suspended_on_kubernetes_ha()
-        self.prepare(*self.import_(self.kubernetes, self.daemon, "--move"))
         self.storage.write(other := f"{self.storage.ha_directory}/orders/checkpoints_{JOB_A}/checkpoint-1-{'0' * 12}-3-{'0' * 8}", b"an object")
         jar = self.jar("orders", f"job_{JOB_B}")
+        self.clock.advance(wall=HOUR)
+        self.prepare(*self.import_(self.kubernetes, self.daemon, "--move"))
         self.sweep("--holdfast")
         self.assert_exist(other, jar)
         self.sweep("--holdfast", "--sole")

@@ -1,5 +1,9 @@
 """A job on an unnamed daemon has only its JARs on the storage until it gets slots. Any earlier snapshot may be its restore path."""
+import uuid
+
+from tests.deletion import flink_format
 from tests.deletion.clock import DAY, HOUR
+from tests.deletion.ha_store import Pointer
 from tests.deletion.scenario import JOB_A, JOB_B, PluginJob
 from tests.deletion.test_retention import JOB_C, MONTH, Retention
 
@@ -64,18 +68,118 @@ class WaitingJobs(Retention):
         self.retain(*MONTH, "--holdfast", "--unclaimed", "--yes")
         self.assert_deleted(checkpoint + "/_metadata")
 
-    def test_the_jars_of_a_job_that_has_written_a_checkpoint_keep_no_other_job(self):
+    def test_a_checkpoint_of_another_job_with_the_same_id_does_not_end_the_wait(self):
         checkpoint, _ = self.ended(self.cp1, days=31)
         self.submit()
-        started, _ = self.ended(self.cp2, JOB_B, days=2)
-        self.prune()
-        self.assert_deleted(checkpoint + "/_metadata")
-        self.assert_intact(started)
+        self.ended(self.cp2, JOB_B, days=2)
+        self.retain(*MONTH, "--holdfast", "--delete", "--yes")
+        self.assert_intact(checkpoint)
 
-    def test_the_jars_of_a_failed_submission_do_not_keep_the_files_of_their_deleted_cluster(self):
-        job = PluginJob(self, "blue", JOB_A, self.cp1)
-        checkpoint = job.complete(1, [job.shared_file()])
-        job.suspend()
-        self.submit("blue")
-        self.holdfast("clusters", "delete", "blue", "--with-files", "--yes")
-        self.assert_deleted(checkpoint + "/_metadata")
+    def test_the_newest_jar_of_a_job_id_shows_its_submission(self):
+        for newest in "0", "2":
+            self.sandbox.reset({})
+            checkpoint, _ = self.ended(self.cp1, days=20)
+            directory = self.jar("standby", f"job_{JOB_B}")[:-1]
+            self.storage.snapshot()
+            self.clock.advance(wall=11 * DAY)
+            self.storage.write(directory + newest, b"a jar")
+            self.storage.snapshot()
+            self.prune()
+            self.assert_intact(checkpoint)
+
+    def test_a_deleted_cluster_may_have_moved_to_another_daemon(self):
+        for moved in JOB_B, JOB_A:
+            self.sandbox.reset({})
+            job = PluginJob(self, "blue", JOB_A, self.cp1)
+            checkpoint = job.complete(1, [job.shared_file()])
+            job.suspend()
+            jar = self.later(lambda: self.jar("blue", f"job_{moved}"))
+            retirement = self.holdfast("clusters", "delete", "blue", "--with-files", "--yes")
+            self.assert_intact(checkpoint)
+            self.assert_exist(jar)
+            self.prepare("undo", self.undo_id(retirement), "--yes")
+            self.holdfast("clusters", "delete", "blue", "--with-files", "--unclaimed", "--yes")
+            self.assert_deleted(checkpoint + "/_metadata")
+
+    def test_the_end_of_a_job_does_not_explain_later_jars_with_its_ids(self):
+        for is_later in True, False:
+            self.sandbox.reset({})
+            checkpoint, _ = self.ended(self.cp1, JOB_C, days=31)
+            job = PluginJob(self, "blue", JOB_B, self.cp2)
+            if not is_later:
+                self.later(lambda: self.jar("blue", f"job_{JOB_B}"))
+            job.session.call("PUT", f"/results/{JOB_B}", {"result": {"id": JOB_B, "application-status": "CANCELED"}})
+            for path in f"/jobs/{JOB_B}", f"/graphs/{JOB_B}":
+                job.session.call("DELETE", path)
+            job.session.call("POST", f"/results/{JOB_B}/clean", {"keep": True})
+            job.suspend()
+            if is_later:
+                self.submit("blue")
+            self.prune()
+            (self.assert_exist if is_later else self.assert_deleted)(checkpoint + "/_metadata")
+
+    def test_an_early_purge_keeps_an_overdue_snapshot(self):
+        for storage in ({}, {"in_bucket": True}):
+            self.sandbox.reset({}, **storage)
+            checkpoint, _ = self.ended(self.cp1, days=40)
+            self.submit()
+            purge = "gc", "purge", "--folder", self.uri(self.storage.root), "--older-than", "0s", "--holdfast", "--yes"
+            run = self.undo_id(self.prune())
+            self.clock.advance(wall=HOUR)
+            held = self.holdfast(*purge)
+            self.check(held.code == 8 and JOB_B in held.output, "the purge did not keep the run for the job")
+            self.prepare("undo", run, "--yes")
+            self.assert_intact(checkpoint)
+            self.clock.advance(wall=40 * DAY)
+            self.submit()
+            run = self.undo_id(self.prune())
+            self.clock.advance(wall=HOUR)
+            self.prepare(*purge, "--unclaimed")
+            self.assertEqual(self.holdfast("undo", run, "--yes").code, 5)
+
+    def test_a_later_submission_does_not_keep_the_trash(self):
+        self.ended(self.cp1, days=40)
+        run = self.undo_id(self.prune())
+        self.submit()
+        self.prepare("gc", "purge", run, "--holdfast", "--yes")
+
+    def later(self, write):
+        """Calls `write` an hour after the last event, and an hour before the next."""
+        self.storage.snapshot()
+        self.clock.advance(wall=HOUR)
+        result = write()
+        self.storage.snapshot()
+        self.clock.advance(wall=HOUR)
+        return result
+
+    def object_file(self, job, writer):
+        path = f"{self.storage.ha_directory}/blue/checkpoints_{job}/checkpoint-2-{writer}-{uuid.uuid4().hex[:8]}"
+        self.storage.write(path, flink_format.completed_checkpoint(2, self.uri(f"{self.cp1}/{job}/chk-2"), self.clock.now_ms(), True))
+        return path
+
+    def test_the_ha_files_of_a_cluster_that_has_moved_to_another_daemon_are_kept(self):
+        for storage in ({}, {"in_bucket": True}):
+            self.sandbox.reset({}, **storage)
+            job = PluginJob(self, "blue", JOB_A, self.cp1)
+            failed_submission = self.later(lambda: self.jar("blue", f"job_{JOB_C}"))
+            now = self.clock.now_ms()
+            job.session.add_checkpoint(JOB_A, Pointer(1, self.uri(self.checkpoint(job.directory, 1)), True,
+                                                      object=self.uri(self.object_file(JOB_A, "0123456789ab-3"))), now, now)
+            uncommitted = self.later(lambda: self.object_file(JOB_A, "0123456789ab-3"))
+            job.suspend()
+            moved = self.later(lambda: [self.jar("blue", f"job_{JOB_B}"), *(self.object_file(each, "ba9876543210-1") for each in (JOB_A, JOB_B))])
+            self.clock.advance(wall=40 * DAY)
+            sweep = "gc", "run", "--ha-folder", self.uri(self.storage.ha_directory), "--holdfast", "--yes"
+            self.prune()
+            self.assertIn("--sole", self.prepare(*sweep).output)
+            self.assert_exist(*moved)
+            self.assert_deleted(failed_submission, uncommitted)
+            self.prepare(*sweep, "--sole")
+            self.assert_deleted(*moved)
+
+    def test_a_cluster_that_has_moved_from_flinks_own_ha_keeps_its_jars(self):
+        self.store_job(self.kubernetes, "orders", JOB_A, self.checkpoint(f"{self.cp1}/{JOB_A}", 1))
+        jar = self.later(lambda: self.jar("orders", f"job_{JOB_B}"))
+        self.clock.advance(wall=2 * DAY)
+        self.prepare("gc", "run", "--ha-folder", self.storage.ha_directory, "--kubernetes", "-A", "--apply")
+        self.assert_exist(jar)
