@@ -75,8 +75,6 @@ static enum hf_status take_roots(struct finding *f, const struct hf_roots *roots
                 "%.200s; to select the directory, use --ended-cluster %.100s",
                 f->ended, root->cluster, f->ended_name, f->ended);
         status = hf_gc_refs_add(&f->known, last_segment(root->cluster));
-        if (status == HF_OK && root->kind == HF_ROOT_WRITER)
-            status = hf_storage_dir_activity(f->dir, HF_BYTES_OF_STRING(root->cluster), UINT64_MAX);
         if (status == HF_OK && root->uri[0] != '\0')
             status = hf_storage_dir_name(f->dir, HF_BYTES_OF_STRING(root->uri));
         if (status == HF_OK && root->object[0] != '\0')

@@ -295,7 +295,7 @@ void hf_gc_cli_plan_summary(struct hf_gc_cli_plan *p)
     if (p->plan.count[HF_GC_HA_LATER] > 0)
         hf_cli_warn("%" PRIu64
                     " file(s) are kept because they are newer than the last activity of "
-                    "their stopped cluster, which may have moved to another daemon. If it has not, "
+                    "their cluster, which may have moved to another daemon. If it has not, "
                     "run `holdfast gc run --ha-folder DIR` with your HA sources and --sole",
                     p->plan.count[HF_GC_HA_LATER]);
     if (p->plan.count[HF_GC_MAYBE_CLAIMED] > 0)

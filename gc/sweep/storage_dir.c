@@ -212,8 +212,7 @@ static bool is_object_name(struct hf_bytes name, bool *out_is_imported)
     return is_decimal(token) && hf_hex_is(name, SUFFIX_DIGITS);
 }
 
-/* "<series>-<fencing token>" of an object's name, which identifies one leadership of one run. */
-static struct hf_bytes writer_of(struct hf_bytes name)
+struct hf_bytes hf_storage_dir_writer(struct hf_bytes name)
 {
     take_field(&name);
     take_field(&name);
@@ -396,7 +395,9 @@ enum hf_status hf_storage_dir_show_time(struct hf_storage_dir *dir, const struct
         return HF_OK;
     if (!hf_newest_times_raise(&dir->activity, place.cluster, file->modified_ms))
         return HF_NO_MEMORY;
-    return place.form == FORM_OBJECT ? hf_gc_refs_add(&dir->writers, writer_of(place.name)) : HF_OK;
+    return place.form == FORM_OBJECT
+               ? hf_gc_refs_add(&dir->writers, hf_storage_dir_writer(place.name))
+               : HF_OK;
 }
 
 enum hf_status hf_storage_dir_show(struct hf_storage_dir *dir, const struct hf_gc_file *file)
@@ -545,7 +546,7 @@ static bool may_be_of_later_service(const struct hf_storage_dir *dir, const stru
                                     uint64_t modified_ms)
 {
     const bool is_of_job = place->form == FORM_OBJECT
-                               ? !hf_gc_refs_has(&dir->writers, writer_of(place->name))
+                               ? !hf_gc_refs_has(&dir->writers, hf_storage_dir_writer(place->name))
                                : place->form == FORM_BLOB && place->id.size > 0;
 
     return is_of_job && !dir->settings.sole && !is_ended(dir, place->cluster) &&

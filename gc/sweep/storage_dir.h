@@ -77,6 +77,9 @@ size_t hf_storage_dir_state_name(struct hf_bytes text);
 /* Whether a file with this name, in a directory with this name, is a checkpoint object. */
 bool hf_storage_dir_is_object(struct hf_bytes directory, struct hf_bytes name);
 
+/* The series and the fencing token in an object's name, which identify one leadership of one run. */
+struct hf_bytes hf_storage_dir_writer(struct hf_bytes name);
+
 /* An import names a file by this many digits of its SHA-256, as many as Flink has random digits. */
 enum { HF_IMPORTED_NAME_DIGITS = 12 };
 /* Whether an import wrote the file with this path and this SHA-256 (in hex). */
@@ -105,7 +108,7 @@ HF_MUST_USE enum hf_status hf_storage_dir_job(struct hf_storage_dir *dir, struct
 HF_MUST_USE enum hf_status hf_storage_dir_prove(struct hf_storage_dir *dir,
                                                 struct hf_bytes cluster);
 
-/* Reports a time at which the cluster ran on a service that was read. UINT64_MAX: it runs. JARs and checkpoint objects
+/* Reports a time at which the cluster ran on a service that was read. JARs and checkpoint objects
  * from after the last such time may be those of another service. */
 HF_MUST_USE enum hf_status hf_storage_dir_activity(struct hf_storage_dir *dir,
                                                    struct hf_bytes cluster, uint64_t ms);

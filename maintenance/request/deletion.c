@@ -77,7 +77,8 @@ static bool may_be_newest(const struct hf_gc_checkpoints *there, const char *job
            id == newest || (id > newest && own == NULL);
 }
 
-/* HA files that no named source explains may be those of a stopped job. */
+/* HA files that no named source explains may be those of a stopped job. That job can have the ID of one
+ * whose end the daemon has recorded. */
 static enum hf_status check_unexplained(const struct hf_deletion_request *request,
                                         struct hf_gc_evidence *evidence, struct hf_error *err)
 {
@@ -88,8 +89,8 @@ static enum hf_status check_unexplained(const struct hf_deletion_request *reques
     const char *cluster = hf_stored_roots_pointer(evidence->stored, request->uri);
     const char *unread = hf_text_or(hf_stored_roots_unread(evidence->stored),
                                     hf_stored_roots_unfollowed(evidence->stored, request->job));
-    if (status != HF_OK || (cluster == NULL && unread == NULL) ||
-        request->has_ended_on_daemon(request->arg))
+    if (status != HF_OK ||
+        (cluster == NULL && (unread == NULL || request->has_ended_on_daemon(request->arg))))
         return status;
     if (cluster == NULL)
         return hf_error_set(err, HF_UNAVAILABLE, "%.450s. If the job has ended, use --ended",

@@ -216,6 +216,7 @@ static void take_roots(struct hf_retirement *r, const struct hf_roots *roots)
         if (is_of_cluster(r, root) && root->state == HF_ROOT_IN_TRASH) {
             json_object_set_new_nocheck(earlier, key_of(root, key), json_true());
             json_object_set_new_nocheck(earlier, root->job, json_true());
+            json_object_set_new_nocheck(r->objects, hf_location_name(root->object), json_true());
         }
     }
     for (size_t i = 0; i < roots->count; i++) {
@@ -432,7 +433,7 @@ static uint64_t plan_ha_directory(struct hf_retirement *r, const char *job, cons
         keep_job(r, job,
                  "the job has a newer checkpoint object than the cluster has recorded, so it may "
                  "have moved to another daemon. If it has not, remove the object with `holdfast gc "
-                 "run --ha-folder`");
+                 "run --ha-folder DIR --holdfast --sole`");
     if (run_ms != 0 && l.jar_ms > run_ms && !r->is_unclaimed)
         keep_job(r, job,
                  "the job has a JAR from after its last recorded activity, so it may be waiting to "

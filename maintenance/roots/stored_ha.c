@@ -3,9 +3,11 @@
  * service that was not named, so it keeps its job, the checkpoint that it points to, and the files
  * of this checkpoint. An old copy of the daemon's store may lack jobs of a running cluster, so that cluster
  * does not explain the files from a gap (gc/store_gaps.h). A recent copy shows no gap, so the cluster does not
- * explain the recent job graphs and checkpoint objects of unlisted jobs either. */
+ * explain the recent job graphs and checkpoint objects of unlisted jobs either. A stopped cluster can continue with its
+ * IDs on another daemon, so it does not explain the JARs and objects from after its last checkpoint. */
 #include "maintenance/roots/stored_parts.h"
 
+#include "backends/common/json_buf.h"
 #include "base/memory.h"
 #include "base/mutant.h"
 #include "base/text.h"
@@ -40,6 +42,8 @@ struct ha_path {
     bool is_outside_gaps;
     /* UINT64_MAX: unknown, or not looked up. */
     uint64_t written_ms;
+    /* It is not newer than the last checkpoint of its listed job, or else of its cluster. */
+    bool is_before_stop;
 };
 
 static bool take_job(struct hf_bytes name, const char *prefix, struct ha_path *out)
@@ -158,19 +162,68 @@ static bool is_cluster_explained(const struct hf_stored_roots *stored, const cha
              hf_gc_refs_has(&stored->explained, HF_BYTES_OF_STRING(resolved))));
 }
 
+static const char *writer_of(const char *object, char out[NAME_SIZE])
+{
+    const struct hf_bytes writer = hf_storage_dir_writer(HF_BYTES_OF_STRING(object));
+
+    snprintf(out, NAME_SIZE, "%.*s", (int)writer.size, (const char *)writer.data);
+    return out;
+}
+
+/* Notes the HA file of the last checkpoint of the job, or with "", of the cluster. */
+static void note_last_file(struct hf_stored_roots *stored, const struct hf_root *root,
+                           const char *job, const char *uri)
+{
+    const uint64_t order = job[0] != '\0' ? root->checkpoint : root->started_ms;
+    char key[KEY_SIZE];
+
+    key_of("last", root->cluster, job, key);
+    const json_t *last = json_object_get(stored->ends, key);
+    if (uri[0] != '\0' && root->checkpoint != 0 &&
+        (last == NULL || order > (uint64_t)hf_json_int(last, "order")))
+        json_object_set_new_nocheck(
+            stored->ends, key,
+            json_pack("{s:I, s:o}", "order", (json_int_t)order, "uri", json_string_nocheck(uri)));
+}
+
+static bool is_listed(const struct hf_stored_roots *stored, const struct ha_path *ha)
+{
+    return ha->job[0] != '\0' && is_explained(stored, "job", ha->cluster, ha->job);
+}
+
+static json_t *last_file_of(const struct hf_stored_roots *stored, const struct ha_path *ha)
+{
+    char key[KEY_SIZE];
+
+    key_of("last", ha->cluster, is_listed(stored, ha) ? ha->job : "", key);
+    return json_object_get(stored->ends, key);
+}
+
 void hf_stored_ha_explain(struct hf_stored_roots *stored, const struct hf_root *root)
 {
     if (root->kind == HF_ROOT_BORROWER || root->cluster[0] == '\0' || root->ended_ms != 0)
         return;
+    char writer[NAME_SIZE];
     explain(stored, "cluster", root->cluster, "");
     explain(stored, "job", root->cluster, root->job);
     if (root->kind == HF_ROOT_WRITER)
         explain(stored, "running", root->cluster, "");
+    if (root->kind == HF_ROOT_WRITER && (root->run != 0 || strcmp(root->source, "holdfast") != 0))
+        explain(stored, "led", root->cluster, "");
     if (root->kind == HF_ROOT_HANDLE)
         explain(stored, "file", "", hf_location_name(root->uri));
-    if (root->object[0] != '\0')
+    if (root->object[0] != '\0') {
         explain(stored, "file", "", hf_location_name(root->object));
-    explain_directory(stored, root->kind == HF_ROOT_HANDLE ? root->uri : root->object);
+        explain(stored, "writer", root->job, writer_of(hf_location_name(root->object), writer));
+    }
+    /* In failsafe mode, the daemon references the whole directory of a job's objects. */
+    if (root->kind == HF_ROOT_FILES &&
+        strncmp(hf_location_name(root->uri), "checkpoints_", 12) == 0)
+        explain(stored, "objects", root->cluster, root->job);
+    const char *file = root->kind == HF_ROOT_HANDLE ? root->uri : root->object;
+    explain_directory(stored, file);
+    note_last_file(stored, root, root->job, file);
+    note_last_file(stored, root, "", file);
 }
 
 void hf_stored_roots_explain_end(struct hf_stored_roots *stored, const char *cluster,
@@ -209,19 +262,36 @@ static bool may_be_of_lost_run(const struct hf_stored_roots *stored, const struc
            !ha->is_outside_gaps;
 }
 
+/* Whether the cluster may have written the file after it has moved from a named service to another daemon. The JARs of a
+ * listed job without a checkpoint cannot be dated. */
+static bool may_be_of_later_run(const struct hf_stored_roots *stored, const struct ha_path *ha)
+{
+    char writer[NAME_SIZE];
+
+    if (ha->is_before_stop || is_cluster_explained(stored, "led", ha) ||
+        HF_MUTANT(stored_trusts_stopped_jobs))
+        return false;
+    if (ha->kind == JARS)
+        return !is_listed(stored, ha) || last_file_of(stored, ha) != NULL;
+    return ha->kind == OBJECTS && !stored->omits_objects &&
+           !is_explained(stored, "objects", ha->cluster, ha->job) &&
+           !is_explained(stored, "writer", ha->job, writer_of(ha->name, writer));
+}
+
 static bool is_job_explained(const struct hf_stored_roots *stored, const struct ha_path *ha)
 {
     const json_t *end = end_of(stored, ha);
     const uint64_t ended_ms = (uint64_t)json_integer_value(end);
 
-    return (ha->job[0] != '\0' && is_explained(stored, "job", ha->cluster, ha->job)) ||
+    return (is_listed(stored, ha) && !may_be_of_later_run(stored, ha)) ||
            (end != NULL && (ended_ms == 0 || ha->written_ms <= ended_ms));
 }
 
 static bool is_unexplained(const struct hf_stored_roots *stored, const struct ha_path *ha)
 {
     return stored->reads_ha && ha->kind != NOT_HA &&
-           (may_be_of_lost_job(stored, ha) || !is_cluster_explained(stored, "running", ha)) &&
+           (may_be_of_lost_job(stored, ha) || !is_cluster_explained(stored, "running", ha) ||
+            may_be_of_later_run(stored, ha)) &&
            !is_explained(stored, "file", "", ha->name) &&
            (may_be_of_lost_run(stored, ha) || !is_job_explained(stored, ha));
 }
@@ -543,6 +613,19 @@ static bool note_submission(struct hf_stored_roots *stored, const char *job, uin
            json_object_set_new(stored->submitted, job, json_integer((json_int_t)written_ms)) == 0;
 }
 
+/* 0: the time is unknown. */
+static uint64_t last_checkpoint_ms(struct hf_stored_roots *stored, const struct ha_path *ha)
+{
+    json_auto_t *last = json_incref(last_file_of(stored, ha));
+    struct hf_gc_entry entry;
+
+    if (last != NULL && json_object_get(last, "ms") == NULL &&
+        hf_files_by_uri_look(stored->options.storages, hf_json_text(last, "uri"), &entry, NULL) ==
+            HF_OK)
+        json_object_set_new(last, "ms", json_integer((json_int_t)entry.modified_ms));
+    return (uint64_t)hf_json_int(last, "ms");
+}
+
 /* Sets `is_settled`. False: no memory. */
 static bool check_time(struct hf_stored_roots *stored, const char *uri, struct ha_path *ha)
 {
@@ -554,9 +637,12 @@ static bool check_time(struct hf_stored_roots *stored, const char *uri, struct h
     ha->is_settled = ha->is_outside_gaps = status == HF_NOT_FOUND;
     if (ha->is_settled || written_ms != 0)
         ha->written_ms = written_ms;
+    ha->is_before_stop =
+        may_be_of_later_run(stored, ha) && ha->written_ms <= last_checkpoint_ms(stored, ha);
     if (ha->is_settled)
         return true;
-    const uint64_t gap_ms = time_in_gap(&stored->services.gaps, written_ms);
+    const bool has_gaps = !is_listed(stored, ha) || ha->kind != JARS;
+    const uint64_t gap_ms = has_gaps ? time_in_gap(&stored->services.gaps, written_ms) : 0;
     const bool is_recent =
         written_ms == 0 || written_ms > now_ms || now_ms - written_ms < stored->options.recent_ms;
     ha->is_outside_gaps = gap_ms == 0;
@@ -592,12 +678,15 @@ static enum hf_status read_file(struct hf_stored_roots *stored, const char *uri,
     struct hf_error why = {0};
 
     const bool needs_time = is_cluster_explained(stored, "running", &ha) ||
-                            end_of(stored, &ha) != NULL ||
+                            end_of(stored, &ha) != NULL || is_listed(stored, &ha) ||
                             (stored->services.gaps.count > 0 && ha.kind != COMPLETED_CHECKPOINT);
     if (needs_time && is_unexplained(stored, &ha) && !check_time(stored, uri, &ha))
         return HF_NO_MEMORY;
     if (!is_unexplained(stored, &ha))
         return HF_OK;
+    /* No cleanup removes the JARs of a listed job, so they must not keep it for ever. */
+    if (ha.kind == JARS && is_listed(stored, &ha))
+        return note_start(stored, &ha, uri, "") ? HF_OK : HF_NO_MEMORY;
     why.status = ha.kind != JARS ? read_pointer(stored, uri, &ha, pointer, &why) : HF_OK;
     const bool has_failed =
         why.status != HF_OK && why.status != HF_NOT_FOUND && why.status != HF_CORRUPT;

@@ -39,7 +39,8 @@ struct hf_stored_roots {
     bool reads_ha;
     struct hf_gc_refs explained;
     json_t *unexplained;
-    /* The times of hf_stored_roots_explain_end, by cluster and job. */
+    bool omits_objects;
+    /* By cluster and job: the time of hf_stored_roots_explain_end, and the HA file of the last checkpoint. */
     json_t *ends;
     /* The same without the checkpoint objects. */
     json_t *unexplained_by_flink;

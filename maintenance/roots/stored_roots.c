@@ -119,6 +119,7 @@ void hf_stored_roots_explain(struct hf_stored_roots *stored, const struct hf_roo
     char directory[HF_GC_FILES_PATH_MAX];
 
     stored->reads_ha = true;
+    stored->omits_objects = roots->objects == HF_OBJECTS_OMITTED;
     stored->services = roots->services;
     stored->has_asked_registrations = false;
     hf_gc_refs_release(&stored->explained);

@@ -11,7 +11,7 @@ from tests.deletion import flink_format
 from tests.deletion.clock import DAY, HOUR, MINUTE
 from tests.deletion.programs import HOLDFASTD, TIMEOUT_S
 from tests.deletion.sandbox import CRON
-from tests.deletion.scenario import FIXED_ID, JOB_A, JOB_B, PluginJob
+from tests.deletion.scenario import JOB_A, JOB_B, PluginJob
 from tests.deletion.storage import read
 from tests.deletion.test_retention import JOB_C, MONTH, Retention
 from tests.lib import messages

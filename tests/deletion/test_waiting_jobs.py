@@ -1,4 +1,5 @@
 """A job on an unnamed daemon has only its JARs on the storage until it gets slots. Any earlier snapshot may be its restore path."""
+import itertools
 import uuid
 
 from tests.deletion import flink_format
@@ -152,19 +153,62 @@ class WaitingJobs(Retention):
         self.clock.advance(wall=HOUR)
         return result
 
-    def object_file(self, job, writer):
+    def object_file(self, job, writer, pointer=""):
         path = f"{self.storage.ha_directory}/blue/checkpoints_{job}/checkpoint-2-{writer}-{uuid.uuid4().hex[:8]}"
-        self.storage.write(path, flink_format.completed_checkpoint(2, self.uri(f"{self.cp1}/{job}/chk-2"), self.clock.now_ms(), True))
+        self.storage.write(path, flink_format.completed_checkpoint(2, self.uri(pointer or f"{self.cp1}/{job}/chk-2"), self.clock.now_ms(), True))
         return path
+
+    def commit(self, job):
+        checkpoint, now = self.checkpoint(job.directory, 1), self.clock.now_ms()
+        job.session.add_checkpoint(job.id, Pointer(1, self.uri(checkpoint), True, object=self.uri(self.object_file(job.id, "0123456789ab-3", checkpoint))), now, now)
+        return checkpoint
+
+    def test_a_stopped_job_may_continue_from_a_savepoint_on_another_daemon(self):
+        for state, is_deleted in itertools.product(("waiting", "restored", "another job", "not moved"), (False, True)):
+            self.sandbox.reset({})
+            savepoint = self.savepoint("savepoint-aaaaaa-0123456789ab", days=31)
+            job = PluginJob(self, "blue", JOB_A, self.cp1)
+            jar = self.jar("blue", f"job_{JOB_A}")
+            if not is_deleted:
+                self.jar("blue", f"job_{JOB_C}")  # of a failed submission
+            self.later(lambda: self.commit(job))
+            self.later(lambda: self.object_file(JOB_A, "0123456789ab-3", savepoint))
+            job.suspend()
+            if state == "waiting":
+                self.later(lambda: self.storage.write(jar + "2", b"a jar"))
+            elif state == "another job":
+                self.later(lambda: self.jar("blue", f"job_{JOB_B}"))
+            elif state == "restored":
+                self.later(lambda: self.object_file(JOB_A, "ba9876543210-1", savepoint))
+            if is_deleted:
+                self.prepare("clusters", "delete", "blue", "--yes")
+            self.prune()
+            (self.assert_deleted if state == "not moved" else self.assert_exist)(savepoint + "/_metadata")
+
+    def test_the_end_of_a_job_does_not_release_a_checkpoint_of_its_run_on_another_daemon(self):
+        checkpoint, _ = self.cancelled_job()
+        self.later(lambda: self.object_file(JOB_A, "ba9876543210-1", checkpoint))
+        deletion = "checkpoints", "delete", self.uri(checkpoint), "--holdfast", "--yes"
+        self.assertEqual(self.holdfast(*deletion).code, 5)
+        self.assert_intact(checkpoint)
+        self.prepare(*deletion, "--ended")
+
+    def test_the_object_of_a_deleted_job_shows_no_move(self):
+        job = PluginJob(self, "blue", JOB_A, self.cp1)
+        checkpoint = self.commit(job)
+        job.suspend()
+        self.prepare("jobs", "delete", "blue", JOB_A, "--yes")
+        output = self.prepare("clusters", "delete", "blue", "--with-files", "--yes").output
+        self.assertNotIn("another daemon", output)
+        self.assertIn("trash", output)
+        self.assert_intact(checkpoint)
 
     def test_the_ha_files_of_a_cluster_that_has_moved_to_another_daemon_are_kept(self):
         for storage in ({}, {"in_bucket": True}):
             self.sandbox.reset({}, **storage)
             job = PluginJob(self, "blue", JOB_A, self.cp1)
             failed_submission = self.later(lambda: self.jar("blue", f"job_{JOB_C}"))
-            now = self.clock.now_ms()
-            job.session.add_checkpoint(JOB_A, Pointer(1, self.uri(self.checkpoint(job.directory, 1)), True,
-                                                      object=self.uri(self.object_file(JOB_A, "0123456789ab-3"))), now, now)
+            self.commit(job)
             uncommitted = self.later(lambda: self.object_file(JOB_A, "0123456789ab-3"))
             job.suspend()
             moved = self.later(lambda: [self.jar("blue", f"job_{JOB_B}"), *(self.object_file(each, "ba9876543210-1") for each in (JOB_A, JOB_B))])
