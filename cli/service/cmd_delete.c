@@ -402,7 +402,7 @@ const struct hf_cli_command hf_command_clusters_delete = {
                    "checkpoints)"},
               {"unclaimed", .needs = "with-files",
                .help = "confirm that no job uses the files of a checkpoint or restore point that "
-                       "is gone, or that is kept for an unlisted job"},
+                       "is gone, or that is kept for an unlisted or quarantined job"},
               {"all-namespaces", .needs = "kubernetes kubeconfig context",
                .help = "require the jobs and workloads of all Kubernetes namespaces to be checked"},
               WITH_FILES("all-namespaces"),

@@ -32,7 +32,7 @@ void hf_original_times_release(struct hf_original_times *times)
 
 struct reading {
     struct hf_gc_store store;
-    /* {until_ms, path of a `_metadata`: [{size, written_ms, undone_ms, trash}]}, and `unread`:
+    /* {until_ms, path of a `_metadata` or JAR: [{size, written_ms, undone_ms, trash}]}, and `unread`:
      * {undone_ms, cause} of the latest plan that could not be read. */
     json_t *restored;
     const char *id;
@@ -56,7 +56,8 @@ static enum hf_status add_restored(void *arg, const struct hf_gc_plan_entry *ent
     char trash[HF_GC_FILES_PATH_MAX];
 
     if (!entry->is_file || entry->root > 0 || entry->modified_ms == 0 ||
-        !hf_gc_is_metadata(entry->path) || hf_gc_path_in(path, NULL, root, entry->path) != HF_OK ||
+        !(hf_gc_is_metadata(entry->path) || strstr(entry->path, "blob/job_") != NULL) ||
+        hf_gc_path_in(path, NULL, root, entry->path) != HF_OK ||
         hf_gc_store_trash(root, r->head.inside, r->id, entry->path, trash, NULL) != HF_OK)
         return HF_OK;
     if (json_object_get(r->restored, path) == NULL)
@@ -268,6 +269,22 @@ enum hf_status hf_original_times_get(struct hf_original_times *times, const char
         for (size_t i = 0; status == HF_OK && i < json_array_size(undos); i++)
             status = apply_undo(times, metadata, json_array_get(undos, i), ms, err);
     }
+    return status;
+}
+
+enum hf_status hf_original_time_of_jar(struct hf_gc_files *files, const char *jar, uint64_t *ms,
+                                       struct hf_error *err)
+{
+    struct hf_original_times times = {.notes.files = files};
+    json_auto_t *undos = json_array();
+    enum hf_status status = files->ops->flat ? find_undos(&times, jar, undos, err) : HF_OK;
+
+    for (uint64_t before = 0; status == HF_OK && before != *ms;) {
+        before = *ms;
+        for (size_t i = 0; status == HF_OK && i < json_array_size(undos); i++)
+            status = apply_undo(&times, jar, json_array_get(undos, i), ms, err);
+    }
+    hf_original_times_release(&times);
     return status;
 }
 

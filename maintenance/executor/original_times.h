@@ -41,5 +41,8 @@ HF_MUST_USE enum hf_status hf_original_times_get(struct hf_original_times *times
 HF_MUST_USE enum hf_status hf_original_times_apply(struct hf_original_times times, const char *job,
                                                    struct hf_gc_checkpoints *checkpoints,
                                                    struct hf_error *err);
+/* The same for a JAR in a high-availability.storageDir, which has no note. An unreadable plan leaves *ms unchanged. */
+HF_MUST_USE enum hf_status hf_original_time_of_jar(struct hf_gc_files *files, const char *jar,
+                                                   uint64_t *ms, struct hf_error *err);
 
 #endif

@@ -6,6 +6,7 @@
 #include "base/uri.h"
 #include "gc/formats/ha_files.h"
 #include "gc/sweep/storage_dir.h"
+#include "maintenance/executor/original_times.h"
 #include "maintenance/inventory/failsafe_records.h"
 #include "maintenance/inventory/run_records.h"
 #include "maintenance/mirror/layout.h"
@@ -263,6 +264,26 @@ static void keep_job(struct hf_retirement *r, const char *job, const char *why)
         json_object_set_new(r->jobs, job, json_string_nocheck(why));
 }
 
+/* A quarantine has the jobs of an earlier owner of the cluster's name. A single checkpoint of an active job can have
+ * the same state. */
+static void keep_quarantined(struct hf_retirement *r, const struct hf_roots *roots)
+{
+    json_auto_t *active = json_object();
+
+    for (size_t i = 0; i < roots->count; i++) {
+        if (is_of_cluster(r, &roots->at[i]) && roots->at[i].state == HF_ROOT_ACTIVE)
+            json_object_set_new_nocheck(active, roots->at[i].job, json_true());
+    }
+    for (size_t i = 0; i < roots->count && !r->is_unclaimed; i++) {
+        const struct hf_root *root = &roots->at[i];
+        if (is_of_cluster(r, root) && root->state == HF_ROOT_QUARANTINED &&
+            (root->kind != HF_ROOT_CHECKPOINT || json_object_get(active, root->job) == NULL))
+            keep_job(r, root->job,
+                     "the job is in the quarantine of an earlier owner. If that owner does not "
+                     "need it, add --unclaimed");
+    }
+}
+
 /* A checkpoint that the last leader has confirmed in failsafe mode is the cluster's own. */
 static void take_records(struct hf_retirement *r, struct hf_file_sets *sets)
 {
@@ -311,6 +332,7 @@ static enum hf_status take_cluster(struct hf_retirement *r, struct hf_file_sets 
     r->failsafe_jobs = json_object();
     if (status == HF_OK) {
         take_roots(r, &roots);
+        keep_quarantined(r, &roots);
         take_records(r, sets);
         take_runs(r);
     }
@@ -359,7 +381,8 @@ struct ha_listing {
     /* The times of the newest checkpoint object that the cluster lists, and of the newest other one. */
     uint64_t own_ms;
     uint64_t other_ms;
-    uint64_t jar_ms;
+    /* The time of each JAR, by its name. */
+    json_t *jars;
 };
 
 static enum hf_status on_ha_file(void *arg, const struct hf_gc_entry *entry)
@@ -374,8 +397,9 @@ static enum hf_status on_ha_file(void *arg, const struct hf_gc_entry *entry)
         return HF_OK;
     if (is_object && entry->modified_ms > *ms)
         *ms = entry->modified_ms;
-    if (!is_object && entry->modified_ms > l->jar_ms)
-        l->jar_ms = entry->modified_ms;
+    if (!is_object)
+        json_object_set_new_nocheck(l->jars, entry->path,
+                                    json_integer((json_int_t)entry->modified_ms));
     hf_file_set_add(l->sets, l->set, entry);
     return HF_OK;
 }
@@ -412,13 +436,37 @@ static uint64_t last_run_ms(const struct hf_retirement *r, const char *job, uint
     return latest_ms;
 }
 
+/* In a bucket, an undo gives a JAR a new time. */
+static bool has_later_jar(const struct hf_retirement *r, const char *directory, json_t *jars,
+                          uint64_t run_ms)
+{
+    char uri[HF_GC_FILES_PATH_MAX];
+    char path[HF_GC_FILES_PATH_MAX];
+    struct hf_gc_files *files;
+    struct hf_error why = {0};
+    const char *name;
+    json_t *time;
+
+    json_object_foreach(jars, name, time)
+    {
+        uint64_t ms = (uint64_t)json_integer_value(time);
+        if (ms > run_ms &&
+            (hf_gc_path_in(uri, &why, directory, name) != HF_OK ||
+             hf_files_by_uri_find(r->storages, uri, &files, path, &why) != HF_OK ||
+             hf_original_time_of_jar(files, path, &ms, &why) != HF_OK || ms > run_ms))
+            return true;
+    }
+    return false;
+}
+
 /* Returns the time of the newest checkpoint object that the cluster lists. A JAR that is newer than `run_ms`, unless
  * that is 0, keeps the job. */
 static uint64_t plan_ha_directory(struct hf_retirement *r, const char *job, const char *uri,
                                   const char *home, uint64_t run_ms, struct hf_file_sets *sets)
 {
     char spelled[HF_GC_FILES_PATH_MAX];
-    struct ha_listing l = {.retirement = r, .sets = sets};
+    json_auto_t *jars = json_object();
+    struct ha_listing l = {.retirement = r, .sets = sets, .jars = jars};
     struct hf_error why = {0};
 
     if (!spell(uri, spelled) || !hf_path_is_below(spelled, home))
@@ -434,7 +482,7 @@ static uint64_t plan_ha_directory(struct hf_retirement *r, const char *job, cons
                  "the job has a newer checkpoint object than the cluster has recorded, so it may "
                  "have moved to another daemon. If it has not, remove the object with `holdfast gc "
                  "run --ha-folder DIR --holdfast --sole`");
-    if (run_ms != 0 && l.jar_ms > run_ms && !r->is_unclaimed)
+    if (run_ms != 0 && !r->is_unclaimed && has_later_jar(r, spelled, jars, run_ms))
         keep_job(r, job,
                  "the job has a JAR from after its last recorded activity, so it may be waiting to "
                  "start on another daemon. If it is not, add --unclaimed");

@@ -665,8 +665,8 @@ static bool note_start(struct hf_stored_roots *stored, const struct ha_path *ha,
         return true;
     snprintf(key, sizeof key, "%s%.*s", ha->job, (int)ha->directory.size,
              (const char *)ha->directory.data);
-    return hf_stored_starts_note(stored, ha->job[0] != '\0' ? key : uri, ha->cluster, kind,
-                                 kind == HF_STORED_JAR ? uri : pointer);
+    return hf_stored_starts_note(stored, ha->job[0] != '\0' ? key : uri, ha->cluster, kind, uri,
+                                 pointer);
 }
 
 static enum hf_status read_file(struct hf_stored_roots *stored, const char *uri, bool is_required)

@@ -83,9 +83,9 @@ bool hf_stored_ha_is_unexplained(const struct hf_stored_roots *stored, const cha
 bool hf_stored_ha_is_job_directory(const char *path);
 void hf_stored_ha_explain(struct hf_stored_roots *stored, const struct hf_root *root);
 enum hf_stored_start_file { HF_STORED_JAR, HF_STORED_GRAPH, HF_STORED_CHECKPOINT };
-/* `key` identifies the job, and for a JAR begins with its ID. `uri` is that of the JAR, or what the file points to. False: no memory. */
+/* `key` identifies the job, and for a JAR begins with its ID. `pointer` is what the file at `uri` points to. False: no memory. */
 bool hf_stored_starts_note(struct hf_stored_roots *stored, const char *key, const char *cluster,
-                           enum hf_stored_start_file kind, const char *uri);
+                           enum hf_stored_start_file kind, const char *uri, const char *pointer);
 /* The effect of something that could not be read outside the checkpoint directory. */
 void hf_stored_note_failure(struct hf_stored_roots *stored, const char *uri,
                             const struct hf_error *why);

@@ -139,7 +139,7 @@ struct hf_need hf_stored_roots_find(struct hf_stored_roots *stored, const char *
  * Without `counts_objects`, the plugin's checkpoint objects alone are no evidence. */
 const char *hf_stored_roots_unexplained(const struct hf_stored_roots *stored, const char *job,
                                         bool counts_objects);
-/* The time of the newest unexplained JAR from a gap (gc/store_gaps.h) whose job has no checkpoint object beside it,
+/* The time of the newest unexplained JAR from a gap (gc/store_gaps.h) whose job has no later checkpoint object beside it,
  * or 0. A checkpoint directory does not count, because jobs of several clusters can have the same ID. */
 uint64_t hf_stored_roots_submitted_in_gap(const struct hf_stored_roots *stored);
 /* Whether JARs, a job graph or a checkpoint object from a gap were found. */

@@ -3,6 +3,7 @@
  * daemon's store lacks (gc/store_gaps.h) may have nothing within the search. */
 #include "maintenance/roots/stored_parts.h"
 
+#include "backends/common/json_buf.h"
 #include "base/date.h"
 #include "base/mutant.h"
 #include "base/text.h"
@@ -13,20 +14,19 @@
 #include <stdio.h>
 
 bool hf_stored_starts_note(struct hf_stored_roots *stored, const char *key, const char *cluster,
-                           enum hf_stored_start_file kind, const char *uri)
+                           enum hf_stored_start_file kind, const char *uri, const char *pointer)
 {
     if (json_object_get(stored->starts, key) == NULL)
         json_object_set_new_nocheck(stored->starts, key, json_object());
     json_t *job = json_object_get(stored->starts, key);
-    if (json_object_set_new(job, "cluster", json_string_nocheck(cluster)) != 0)
-        return false;
-    if (kind != HF_STORED_JAR)
-        return json_object_set_new(job, kind == HF_STORED_GRAPH ? "graph" : "checkpoint",
-                                   json_string_nocheck(uri)) == 0;
-    if (json_object_get(job, "jars") == NULL)
-        json_object_set_new(job, "jars", json_object());
+    json_t *files = hf_json_member(job, kind == HF_STORED_JAR ? "jars" : "others");
+
     json_object_del(job, "ms");
-    return json_object_set_new_nocheck(json_object_get(job, "jars"), uri, json_true()) == 0;
+    return json_object_set_new(job, "cluster", json_string_nocheck(cluster)) == 0 &&
+           json_object_set_new_nocheck(files, uri, json_true()) == 0 &&
+           (kind == HF_STORED_JAR ||
+            json_object_set_new(job, kind == HF_STORED_GRAPH ? "graph" : "checkpoint",
+                                json_string_nocheck(pointer)) == 0);
 }
 
 json_t *hf_stored_roots_awaited(const struct hf_stored_roots *stored)
@@ -46,36 +46,39 @@ json_t *hf_stored_roots_awaited(const struct hf_stored_roots *stored)
     return json_incref(paths);
 }
 
-/* An unknown time counts as the present. 0: the JAR is gone. */
-static uint64_t upload_ms(const struct hf_stored_roots *stored, const char *jar)
+/* 0: the file is gone. */
+static uint64_t file_ms(const struct hf_stored_roots *stored, const char *uri, uint64_t unknown_ms)
 {
     struct hf_gc_entry entry;
     const struct hf_confinement *confinement = hf_confinement_set(NULL);
-    const enum hf_status status = hf_files_by_uri_look(stored->options.storages, jar, &entry, NULL);
+    const enum hf_status status = hf_files_by_uri_look(stored->options.storages, uri, &entry, NULL);
     const uint64_t now_ms = hf_clock_wall_ms();
 
     hf_confinement_set(confinement);
-    if (status == HF_OK && entry.modified_ms != 0 && entry.modified_ms < now_ms)
-        return entry.modified_ms;
-    return status == HF_NOT_FOUND ? 0 : now_ms;
+    if (status == HF_OK && entry.modified_ms != 0)
+        return entry.modified_ms < now_ms ? entry.modified_ms : now_ms;
+    return status == HF_NOT_FOUND ? 0 : unknown_ms;
 }
 
-/* Earlier submissions with the same job ID can have left JARs, so the newest counts. 0: the job has other files
- * than JARs, or has ended. */
+/* The time of the job's newest JAR. 0: a job graph or a checkpoint has followed it, or the job has ended. Earlier runs
+ * with the same job ID can have left files of each kind. */
 static uint64_t submission_ms(const struct hf_stored_roots *stored, json_t *job)
 {
     uint64_t newest_ms = 0;
-    const char *jar;
+    const char *uri;
     json_t *value;
 
-    if (json_object_get(job, "graph") != NULL || json_object_get(job, "checkpoint") != NULL)
-        return 0;
     if (json_object_get(job, "ms") != NULL)
-        return (uint64_t)json_integer_value(json_object_get(job, "ms"));
-    json_object_foreach(json_object_get(job, "jars"), jar, value)
+        return (uint64_t)hf_json_int(job, "ms");
+    json_object_foreach(json_object_get(job, "jars"), uri, value)
     {
-        const uint64_t ms = upload_ms(stored, jar);
+        const uint64_t ms = file_ms(stored, uri, hf_clock_wall_ms());
         newest_ms = ms > newest_ms ? ms : newest_ms;
+    }
+    json_object_foreach(json_object_get(job, "others"), uri, value)
+    {
+        if (newest_ms != 0 && file_ms(stored, uri, 0) >= newest_ms)
+            newest_ms = 0;
     }
     json_object_set_new(job, "ms", json_integer((json_int_t)newest_ms));
     return newest_ms;
@@ -89,11 +92,13 @@ uint64_t hf_stored_roots_submitted_in_gap(const struct hf_stored_roots *stored)
 
     json_object_foreach(stored->starts, key, job)
     {
-        if (json_object_get(job, "jars") == NULL || json_object_get(job, "checkpoint") != NULL)
+        if (json_object_get(job, "jars") == NULL)
             continue;
         const uint64_t ms =
             (uint64_t)json_integer_value(json_object_getn(stored->submitted, key, HF_GC_JOB_SIZE));
-        latest_ms = ms > latest_ms ? ms : latest_ms;
+        if (ms > latest_ms &&
+            (json_object_get(job, "checkpoint") == NULL || submission_ms(stored, job) != 0))
+            latest_ms = ms;
     }
     return latest_ms;
 }
@@ -146,11 +151,11 @@ struct hf_stored_waiting hf_stored_roots_waiting(const struct hf_stored_roots *s
                  hf_text_show(cluster, shown, sizeof shown));
     }
     if (count > 1)
-        snprintf(others, sizeof others, " (like %zu other unlisted job(s))", count - 1);
+        snprintf(others, sizeof others, " (like %zu other job(s))", count - 1);
     if (count > 0)
         snprintf(latest.text, sizeof latest.text,
-                 "the unlisted job %s%s has only JARs, so it may be waiting to start from any "
-                 "earlier snapshot. Name its HA service",
+                 "the job %s%s has recent JARs that no named HA service explains, so it may be "
+                 "waiting to start from any earlier snapshot. Name its HA service",
                  name, others);
     return latest;
 }

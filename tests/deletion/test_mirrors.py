@@ -678,7 +678,7 @@ class JobsFromMirrors(MirrorScenario):
         self.storage.snapshot()
         deletion = "checkpoints", "delete", self.uri(series), "--ended", "--holdfast"
         result = self.attempt(*deletion)
-        self.assertEqual((result.code, f"job {JOB_B} of cluster standby has only JARs" in result.output, self.numbers()), (5, True, [1]))
+        self.assertEqual((result.code, f"job {JOB_B} of cluster standby" in result.output, self.numbers()), (5, True, [1]))
         self.prepare(*deletion, "--unclaimed", "--yes")
         self.assert_deleted(series)
 

@@ -88,6 +88,29 @@ class WaitingJobs(Retention):
             self.prune()
             self.assert_intact(checkpoint)
 
+    def test_the_object_of_an_earlier_run_does_not_end_the_wait(self):
+        savepoint = self.savepoint("savepoint-aaaaaa-0123456789ab", days=31)
+        self.object_file(JOB_B, "0123456789ab-3")
+        self.submit("blue")
+        self.prune()
+        self.assert_intact(savepoint)
+        self.later(lambda: self.object_file(JOB_B, "ba9876543210-1"))
+        self.prune()
+        self.assert_deleted(savepoint + "/_metadata")
+
+    def test_a_deleted_cluster_keeps_the_files_of_an_earlier_owner(self):
+        checkpoints = []
+        for job_id, owner in (JOB_A, "first"), (JOB_B, "second"):
+            job = PluginJob(self, "blue", job_id, self.cp1, owner=owner)
+            checkpoints.append(job.complete(1, [job.shared_file()]))
+            job.suspend()
+        retirement = self.prepare("clusters", "delete", "blue", "--with-files", "--yes")
+        self.assert_intact(checkpoints[0])
+        self.assert_deleted(checkpoints[1] + "/_metadata")
+        self.prepare("undo", self.undo_id(retirement), "--yes")
+        self.prepare("clusters", "delete", "blue", "--with-files", "--unclaimed", "--yes")
+        self.assert_deleted(checkpoints[0] + "/_metadata")
+
     def test_a_deleted_cluster_may_have_moved_to_another_daemon(self):
         for moved in JOB_B, JOB_A:
             self.sandbox.reset({})

@@ -286,6 +286,7 @@ def metadata_store(world: World, rng: random.Random) -> None:
     oracle.check(world, actor, before, change := Change())
     daemon_mirror.check(world, before, change)
     if action == "restore":
+        world.store_restored = world.clock.now()
         _record_restored_store(world)
     if is_outdated:
         world.abandoned |= {("holdfast", cluster.name) for cluster in world.clusters if cluster.store is not world.daemon}

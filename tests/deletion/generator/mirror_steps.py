@@ -7,6 +7,7 @@ import os
 import random
 
 from tests.deletion import mirror_format
+from tests.deletion.clock import DAY
 from tests.deletion.generator import commands, daemon_steps, flink_steps, mirror_checks
 from tests.deletion.generator.mirror_checks import target
 from tests.deletion.generator.oracle import Actor
@@ -24,6 +25,8 @@ def _check_done(world: World, source: str, touched: set[str]) -> None:
         if not any(record["sha256"] == digest or world.storage.path_of(record["job"]["directory"]) == directory and record["completed_ms"] > written_ms - 1000
                    for record in points):
             world.report("EXIT 0, NOT DONE: checkpoints mirror", newest)
+    if world.clock.now() < world.store_restored + 7 * DAY:
+        return  # a job that the restored store lacks may use any earlier file
     used = {path for point, record in mirror_format.records(files).items() for path in mirror_format.files_of(point, record)}
     used |= {path for checkpoint in checkpoints for path in world.references(checkpoint, files)}
     busy = {os.path.dirname(path) for path in files if path.endswith(".pending")}

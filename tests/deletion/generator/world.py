@@ -144,6 +144,7 @@ class World:
         self.named_stores: set[str] = set()  # by a retention that has moved files
         self.recorded_roots: set[str] = set()  # the directories of those retentions
         self.first_written: dict[tuple[str, bytes], float] = {}  # of each _metadata in a bucket
+        self.store_restored = 0.0  # when `holdfast restore` last replaced the metadata store
         self.store_made = self.clock.now()  # when the daemon's metadata store was created or restored
         self.daemon_retentions: list[tuple[str, Change]] = []  # the runs that are not in `undos` yet
         self.undos: list[Callable[[random.Random], None]] = []
