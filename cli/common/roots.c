@@ -147,6 +147,8 @@ static void add_replaced(const struct hf_cli *cli, enum hf_orphans_roots which,
 
 static void mark_unrelated(const struct hf_cli *cli, struct hf_roots *roots)
 {
+    for (size_t k = 0; k < cli->opt.unrelated.count; k++)
+        hf_services_add_unrelated(&roots->services, cli->opt.unrelated.at[k]);
     for (size_t i = 0; i < roots->count; i++) {
         struct hf_root *root = &roots->at[i];
         for (size_t k = 0; root->cluster[0] != '\0' && k < cli->opt.unrelated.count; k++)

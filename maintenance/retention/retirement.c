@@ -705,7 +705,7 @@ static enum hf_status take_survey(struct surveying *s, const struct hf_survey *s
             (void)!hf_survey_each_file(t.directory, take_file, &t);
         has_files |= t.set->count > 0;
     }
-    if (!has_files && survey->extent.yarn.status == HF_OK)
+    if (!has_files && survey->extent.yarn.status == HF_OK && survey->waiting.submitted_ms == 0)
         return HF_OK;
     if (r->not_checked[0] == '\0')
         hf_text_copy(r->not_checked, sizeof r->not_checked,

@@ -175,6 +175,7 @@ void hf_services_append(struct hf_services *services, const struct hf_services *
     add_lines(services->own_tree, more->own_tree);
     hf_kubernetes_scope_append(&services->kubernetes, &more->kubernetes);
     hf_store_gaps_append(&services->gaps, &more->gaps);
+    add_lines(services->unrelated, more->unrelated);
     services->needs_yarn |= more->needs_yarn;
     services->knows_yarn |= more->knows_yarn;
 }
@@ -295,6 +296,25 @@ void hf_services_missing_line(const struct hf_services *services, enum hf_servic
     out[0] = '\0';
     if (next_line(&own, has_other_members(own, other) ? MEMBER : deciding_key(own, other), &line))
         snprintf(out, size, "%.*s", (int)line.size, (const char *)line.data);
+}
+
+void hf_services_add_unrelated(struct hf_services *services, const char *name)
+{
+    if (strncmp(name, "application_", strlen("application_")) == 0)
+        add_line(services->unrelated, HF_BYTES_OF_STRING(name));
+}
+
+bool hf_services_is_unrelated(const struct hf_services *services, const char *cluster)
+{
+    const char *text = services->unrelated;
+
+    for (struct hf_bytes line; next_line(&text, "application_", &line);) {
+        if (line.data[line.size - 1] == '*'
+                ? strncmp(cluster, (const char *)line.data, line.size - 1) == 0
+                : hf_bytes_equal(line, HF_BYTES_OF_STRING(cluster)))
+            return true;
+    }
+    return false;
 }
 
 bool hf_services_lack_yarn(const struct hf_services *services)

@@ -51,6 +51,8 @@ struct hf_services {
     bool needs_yarn;
     /* A daemon has a ResourceManager, or the history of a cluster on YARN. */
     bool knows_yarn;
+    /* One line for each YARN application that the user has declared unrelated. A final '*' matches any suffix. */
+    char unrelated[HF_SERVICE_IDENTITY_SIZE];
 };
 
 /* A point in the history of a ZooKeeper ensemble. */
@@ -89,6 +91,9 @@ bool hf_services_include(const struct hf_services *services, enum hf_service_kin
 /* Writes the line that `other` lacks if it is the service of this kind that was read. */
 void hf_services_missing_line(const struct hf_services *services, enum hf_service_kind kind,
                               const char *other, char *out, size_t size);
+/* Ignores a name that is not that of a YARN application, or that does not fit. */
+void hf_services_add_unrelated(struct hf_services *services, const char *name);
+bool hf_services_is_unrelated(const struct hf_services *services, const char *cluster);
 /* Whether the run must stop at any evidence that YARN is in use, because it has no ResourceManager. */
 bool hf_services_lack_yarn(const struct hf_services *services);
 /* Returns HF_UNAVAILABLE. `evidence` is a path that shows the use of YARN, or NULL if a source does. */

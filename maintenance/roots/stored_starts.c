@@ -141,6 +141,7 @@ struct hf_stored_waiting hf_stored_roots_waiting(const struct hf_stored_roots *s
         const char *cluster = json_string_value(json_object_get(job, "cluster"));
         const uint64_t ms = submission_ms(stored, job);
         if (ms == 0 || ms > until_ms || ms + HF_STORED_LOST_JOB_MS <= hf_clock_wall_ms() ||
+            hf_services_is_unrelated(&stored->services, cluster) ||
             HF_MUTANT(stored_ignores_waiting_jobs))
             continue;
         count++;
