@@ -121,7 +121,7 @@ static void writers_add(struct listing *l, const struct job *job, const char *ne
     struct hf_root root = {.kind = HF_ROOT_WRITER,
                            .uri = registered,
                            .job = job->id,
-                           .run = l->fence,
+                           .is_led = l->fence != 0,
                            .self_contained = job->is_self_contained};
 
     if (base[0] != '\0') {

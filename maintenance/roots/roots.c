@@ -129,6 +129,8 @@ json_t *hf_root_to_json(const struct hf_root *root)
         json_object_set_new(entry, "application", json_string(root->application));
     if (root->is_unverified)
         json_object_set_new(entry, "unverified", json_true());
+    if (root->is_led)
+        json_object_set_new(entry, "led", json_true());
     if (root->ended_ms != 0)
         json_object_set_new(entry, "ended_ms", json_integer((json_int_t)root->ended_ms));
     return entry;
@@ -224,6 +226,7 @@ void hf_roots_add_json(struct hf_roots *roots, const json_t *entry)
                      .ended_ms = (uint64_t)hf_json_int(entry, "ended_ms"),
                      .run = (uint64_t)hf_json_int(entry, "run"),
                      .is_unverified = json_is_true(json_object_get(entry, "unverified")),
+                     .is_led = json_is_true(json_object_get(entry, "led")),
                      .self_contained = json_is_true(json_object_get(entry, "self_contained")),
                  });
 }

@@ -76,7 +76,7 @@ struct hf_root {
     /* A number that changes whenever the job may have been restored from anything but its latest
      * checkpoint, such as the fencing token of its JobManager. While it stays the same, a later
      * checkpoint references no directory of another job that an earlier one did not, so it does not
-     * have to be read. 0: unknown, or with the plugin's HF_ROOT_WRITER, the cluster has no leader. */
+     * have to be read. 0: unknown. */
     uint64_t run;
     /* The source has evidence that the job uses no file outside its own checkpoint directory: it has
      * known the job since its submission, and the job neither claimed a restore path nor had a
@@ -84,6 +84,8 @@ struct hf_root {
     bool self_contained;
     /* Teams share the daemon, and the cluster's YARN application has not confirmed the cluster. */
     bool is_unverified;
+    /* With the plugin's HF_ROOT_WRITER: the cluster has a leader. Older daemons do not report that. */
+    bool is_led;
     /* The user states that the cluster does not use the directories in question (--unrelated). The
      * root is still read, and the statement counts only if that fails. */
     bool is_unrelated;

@@ -208,7 +208,7 @@ void hf_stored_ha_explain(struct hf_stored_roots *stored, const struct hf_root *
     explain(stored, "job", root->cluster, root->job);
     if (root->kind == HF_ROOT_WRITER)
         explain(stored, "running", root->cluster, "");
-    if (root->kind == HF_ROOT_WRITER && (root->run != 0 || strcmp(root->source, "holdfast") != 0))
+    if (root->kind == HF_ROOT_WRITER && (root->is_led || strcmp(root->source, "holdfast") != 0))
         explain(stored, "led", root->cluster, "");
     if (root->kind == HF_ROOT_HANDLE)
         explain(stored, "file", "", hf_location_name(root->uri));
