@@ -31,6 +31,7 @@ paths:
                   ttl_ms: {type: integer}
                   remaining_ms: {type: integer}
                   opened_ms: {type: integer}
+                  store_id: {type: string, description: The ID of the metadata store. The plugin names its submission records after it.}
                   revision: {type: integer}
                   quarantine:
                     type: object

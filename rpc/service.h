@@ -257,6 +257,8 @@ struct hf_service {
     struct hf_admission admission; /* the connections of both ports */
     struct hf_sessions *sessions;
     struct hf_blob *blob;
+    /* Valid once the metadata store is open. May be NULL in tests. */
+    const struct hf_id *store_id;
     /* The access file as it was read last; a reload replaces the pointer, so do not keep it
      * across a callback. NULL: there is none, and every caller has all rights. */
     const struct hf_access *access;

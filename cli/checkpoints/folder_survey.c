@@ -166,18 +166,13 @@ void hf_cli_survey_check_order(const struct hf_survey *survey, const struct hf_s
 
 static void warn_of_waiting_job(const struct hf_survey *survey)
 {
-    const struct hf_survey_awaited awaited = hf_survey_count_awaited(survey);
+    const size_t awaited = hf_survey_count_awaited(survey);
 
-    if (awaited.postponed > 0)
+    if (awaited > 0)
         hf_cli_warn(
             "%zu job(s) or savepoint(s) are kept because %s. If that job does not use "
             "them, run `holdfast gc run --folder DIR` with your retention and --unclaimed",
-            awaited.postponed, survey->waiting.text);
-    if (awaited.expired > 0)
-        hf_cli_warn(
-            "not checked: %zu job(s) or savepoint(s) expire because they are 7 days "
-            "overdue, although %s",
-            awaited.expired, survey->waiting.text);
+            awaited, survey->waiting.text);
 }
 
 int hf_cli_survey_end(const struct hf_survey *survey)

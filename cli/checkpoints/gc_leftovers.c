@@ -295,6 +295,7 @@ static enum hf_status read_sources(struct finding *f, struct hf_storage_dir_sett
     settings->lists_objects = roots.objects == HF_OBJECTS_LISTED;
     settings->omits_objects = roots.objects == HF_OBJECTS_OMITTED;
     settings->gaps = roots.services.gaps;
+    settings->stores = hf_services_stores(&roots.services);
     f->dir = hf_storage_dir_new(settings);
     enum hf_status status = f->dir != NULL ? take_roots(f, &roots, err) : HF_NO_MEMORY;
     hf_roots_release(&roots);

@@ -288,8 +288,9 @@ void hf_gc_cli_plan_summary(struct hf_gc_cli_plan *p)
         hf_gc_warn_of_extent(hf_gc_evidence_extent(&p->evidence));
     if (p->plan.count[HF_GC_HA_OTHER_JOB] > 0)
         hf_cli_warn("%" PRIu64
-                    " file(s) are kept because their directory has a job graph that no "
-                    "named HA service references. Name that job's service, or pass --sole if its "
+                    " file(s) are kept because their directory has the job graph or submission "
+                    "record of a job that no "
+                    "named HA service lists. Name that job's service, or pass --sole if its "
                     "HA metadata was deleted",
                     p->plan.count[HF_GC_HA_OTHER_JOB]);
     if (p->plan.count[HF_GC_HA_LATER] > 0)

@@ -19,7 +19,7 @@ enum hf_status hf_gc_retention_take(const struct hf_cli *cli, struct hf_retentio
 {
     const struct hf_cli_options *opt = &cli->opt;
 
-    *out = (struct hf_retention){.is_without_ha = opt->no_ha, .is_permanent = opt->delete_};
+    *out = (struct hf_retention){.is_without_ha = opt->no_ha};
     if (!hf_gc_names_ha(cli)) {
         if (cli->command->changes)
             return hf_error_set(

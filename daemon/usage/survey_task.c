@@ -359,11 +359,11 @@ static void log_claims(const struct hf_survey *survey)
 
 static void log_waiting_job(const struct hf_survey *survey)
 {
-    const struct hf_survey_awaited awaited = hf_survey_count_awaited(survey);
+    const size_t awaited = hf_survey_count_awaited(survey);
 
-    if (awaited.postponed + awaited.expired > 0)
-        hf_log_warn("retention.waiting_job", "directory=%s kept=%zu expired=%zu cause=%s",
-                    hf_log_quote(survey->uri).text, awaited.postponed, awaited.expired,
+    if (awaited > 0)
+        hf_log_warn("retention.waiting_job", "directory=%s kept=%zu cause=%s",
+                    hf_log_quote(survey->uri).text, awaited,
                     hf_log_quote(survey->waiting.text).text);
 }
 

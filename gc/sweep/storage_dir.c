@@ -45,6 +45,8 @@ struct hf_storage_dir {
     struct hf_gc_refs imported;
     /* Clusters whose directory has a job graph that no metadata references. */
     struct hf_gc_refs with_other_job;
+    /* Clusters whose directory has the submission record of a store that was not read. */
+    struct hf_gc_refs with_other_store;
     /* Metadata of an unknown cluster was not understood: it may name any file. */
     bool all_unreadable;
 };
@@ -93,6 +95,7 @@ struct hf_storage_dir *hf_storage_dir_new(const struct hf_storage_dir_settings *
     hf_gc_refs_init(&dir->imported_objects, HF_STORAGE_DIR_CLUSTERS_MAX);
     hf_gc_refs_init(&dir->imported, HF_STORAGE_DIR_CLUSTERS_MAX);
     hf_gc_refs_init(&dir->with_other_job, HF_STORAGE_DIR_CLUSTERS_MAX);
+    hf_gc_refs_init(&dir->with_other_store, HF_STORAGE_DIR_CLUSTERS_MAX);
     return dir;
 }
 
@@ -112,6 +115,7 @@ void hf_storage_dir_free(struct hf_storage_dir *dir)
     hf_gc_refs_release(&dir->writers);
     hf_gc_refs_release(&dir->imported);
     hf_gc_refs_release(&dir->with_other_job);
+    hf_gc_refs_release(&dir->with_other_store);
     hf_free(dir);
 }
 
@@ -323,6 +327,13 @@ static bool is_named(const struct hf_storage_dir *dir, const struct place *place
            hf_gc_refs_has(&dir->names, place->name);
 }
 
+static enum hf_submission_record record_of(const struct hf_storage_dir *dir,
+                                           const struct place *place)
+{
+    return place->form == FORM_BLOB ? hf_submission_record_of(place->name, &dir->settings.stores)
+                                    : HF_NO_RECORD;
+}
+
 /* A cluster-id on ZooKeeper may itself end with a UUID. */
 static struct place place_find(const struct hf_storage_dir *dir, const struct hf_gc_file *file)
 {
@@ -406,6 +417,8 @@ enum hf_status hf_storage_dir_show(struct hf_storage_dir *dir, const struct hf_g
 
     if (place.form == FORM_RESULT)
         return hf_job_results_note(&dir->results, place.deployment, file->modified_ms);
+    if (record_of(dir, &place) == HF_FOREIGN_RECORD)
+        return hf_gc_refs_add(&dir->with_other_store, place.cluster);
     if (!is_named(dir, &place))
         return HF_OK;
     if (place.is_imported && !HF_MUTANT(leftovers_trust_imported_objects))
@@ -540,8 +553,8 @@ static enum hf_gc_reason judge_folder(const struct hf_storage_dir *dir, const st
     return HF_GC_FOLDER;
 }
 
-/* A job on the plugin has no job graph on the storage. If a stopped cluster has moved to another daemon, only the times of
- * its JARs and checkpoint objects show that. */
+/* A job on the plugin 0.8.0 or older has no submission record. If its stopped cluster has moved to another daemon, only the
+ * times of its JARs and checkpoint objects show that. */
 static bool may_be_of_later_service(const struct hf_storage_dir *dir, const struct place *place,
                                     uint64_t modified_ms)
 {
@@ -567,7 +580,8 @@ enum hf_gc_reason hf_storage_dir_judge(const struct hf_storage_dir *dir,
     if (is_named(dir, &place) ||
         (place.form == FORM_OBJECT && hf_gc_refs_has(&dir->names, place.objects)))
         return HF_GC_HA_NAMED;
-    bool known = place.id.size > 0 && hf_gc_refs_has(&dir->jobs, place.id);
+    bool known = place.id.size > 0 && hf_gc_refs_has(&dir->jobs, place.id) &&
+                 record_of(dir, &place) != HF_FOREIGN_RECORD;
     enum hf_gc_reason sure = place.form == FORM_OBJECT || place.form == FORM_OBJECTS
                                  ? object_certainty(dir, &place)
                                  : cluster_certainty(dir, place.cluster);
@@ -582,6 +596,9 @@ enum hf_gc_reason hf_storage_dir_judge(const struct hf_storage_dir *dir,
         return judge_folder(dir, &place, sure, file->modified_ms);
     if (hf_gc_reason_verdict(sure) != HF_GC_DELETE)
         return sure;
+    if ((place.form == FORM_BLOB || place.form == FORM_OBJECT) && !s->sole &&
+        sure != HF_GC_HA_ENDED && hf_gc_refs_has(&dir->with_other_store, place.cluster))
+        return HF_GC_HA_OTHER_JOB;
     if (file->modified_ms == 0)
         return HF_GC_NO_TIME;
     const uint64_t start_ms = hf_store_gaps_age_start(&s->gaps, file->modified_ms, s->now_ms);

@@ -7,6 +7,7 @@
  *   <cluster-id>/checkpoints_<job id>/checkpoint-<id>-<12 hex>-<fencing token>-<8 hex>, the plugin's
  *       checkpoint objects
  *   <cluster-id>/blob/job_<job id>/blob_…, blob/application_<id>/blob_…, blob/no_job/blob_…
+ *   <cluster-id>/blob/job_<job id>/blob_holdfast-…, the plugin's submission record
  *   job-result-store/<cluster-id>/<job id>[_DIRTY].json, application-result-store/<cluster-id>/…
  *   job-result-store/<cluster-id>/<UUID>/…, with the operator (job_results.h)
  *
@@ -28,6 +29,7 @@
 #define HF_GC_SWEEP_STORAGE_DIR_H
 
 #include "base/error.h"
+#include "gc/formats/submission_record.h"
 #include "gc/store_gaps.h"
 #include "gc/sweep/plan.h"
 
@@ -49,6 +51,8 @@ struct hf_storage_dir_settings {
     /* The age of a file from one of these periods counts from its end. Such a file keeps the snapshots that its
      * job may need, also in other runs and in mirrors, so it is deleted only with `ended` or `sole`. */
     struct hf_store_gaps gaps;
+    /* A submission record of any other store keeps the JARs and checkpoint objects of its cluster. */
+    struct hf_store_ids stores;
     /* HA metadata was read at all. False keeps every file. */
     bool looked;
     /* Some HA metadata could not be read, such as that of another namespace, which may have

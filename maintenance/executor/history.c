@@ -671,8 +671,8 @@ struct need_check {
     struct hf_stored_waiting waiting;
 };
 
-/* A retention moves an overdue snapshot to the trash although a job may be waiting to start from it. Only the jobs
- * from before that run count, so that later submissions cannot keep its trash for ever. */
+/* A retention with --unclaimed, or of version 0.8.0, moves a snapshot to the trash although a job may be waiting to start from it.
+ * Only the jobs from before that run count, so that later submissions cannot keep its trash for ever. */
 static const struct hf_stored_waiting *awaiting_job(struct need_check *c,
                                                     const struct hf_recheck *recheck,
                                                     const struct hf_gc_plan_entry *entry)

@@ -6,6 +6,7 @@
 #include "gc/sweep/sweep.h"
 #include "maintenance/executor/pins.h"
 #include "maintenance/executor/plan_file.h"
+#include "maintenance/roots/locations.h"
 #include "maintenance/roots/recorded_sources.h"
 
 #include <inttypes.h>
@@ -71,6 +72,7 @@ static enum hf_status load_roots(void *arg, struct hf_roots *out, struct hf_erro
     if (loader != NULL && !HF_MUTANT(executor_ignores_roots))
         status = loader->load(loader->arg, out, err);
     hf_roots_expire_origins(out, 1, r->trashed_ms);
+    r->stores = hf_services_stores(&out->services);
     r->covers_kubernetes =
         out->services.identities[HF_SERVICE_KUBERNETES][0] != '\0' && out->not_checked[0] == '\0';
     if (status == HF_OK)
@@ -179,6 +181,11 @@ enum hf_status hf_recheck_file(struct hf_recheck *r, const char *path, struct hf
     if (status != HF_OK)
         return status;
     *out = hf_references_find_path(r->references, r->uri, path);
+    /* A job needs the directory of its JARs, but not the submission record of another store in it. */
+    if (out->kind == HF_NEEDED && out->root->kind == HF_ROOT_FILES &&
+        hf_submission_record_of(HF_BYTES_OF_STRING(hf_location_name(path)), &r->stores) ==
+            HF_FOREIGN_RECORD)
+        *out = (struct hf_need){.kind = HF_NOT_NEEDED};
     if (out->kind == HF_NOT_NEEDED && r->stored != NULL && !HF_MUTANT(executor_ignores_storage)) {
         status = stored_search(r, err);
         if (status != HF_OK)

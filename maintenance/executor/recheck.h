@@ -58,6 +58,7 @@ struct hf_recheck {
     bool covers_kubernetes;
 
     /* Private; initially zero. */
+    struct hf_store_ids stores;
     struct hf_references *references;
     struct hf_files_by_uri own_storages;
     struct hf_gc_files *own_files;

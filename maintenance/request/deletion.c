@@ -78,23 +78,32 @@ static bool may_be_newest(const struct hf_gc_checkpoints *there, const char *job
 }
 
 /* HA files that no named source explains may be those of a stopped job. That job can have the ID of one
- * whose end the daemon has recorded. */
+ * that a source lists, or whose end the daemon has recorded. */
 static enum hf_status check_unexplained(const struct hf_deletion_request *request,
                                         struct hf_gc_evidence *evidence, struct hf_error *err)
 {
-    if (request->is_ended || request->target->writer[0] != '\0' || evidence->stored == NULL)
+    const bool is_listed = request->target->writer[0] != '\0';
+
+    if (request->is_ended || evidence->stored == NULL)
         return HF_OK;
     enum hf_status status =
         hf_stored_roots_search(evidence->stored, request->target->uri, HF_STORED_JOB, err);
     const char *cluster = hf_stored_roots_pointer(evidence->stored, request->uri);
     const char *unread = hf_text_or(hf_stored_roots_unread(evidence->stored),
                                     hf_stored_roots_unfollowed(evidence->stored, request->job));
-    if (status != HF_OK ||
-        (cluster == NULL && (unread == NULL || request->has_ended_on_daemon(request->arg))))
+    if (status != HF_OK || (cluster == NULL && (unread == NULL || is_listed ||
+                                                request->has_ended_on_daemon(request->arg))))
         return status;
     if (cluster == NULL)
         return hf_error_set(err, HF_UNAVAILABLE, "%.450s. If the job has ended, use --ended",
                             unread);
+    if (is_listed)
+        return hf_error_set(
+            err, HF_CONFLICT,
+            "cluster %.60s has HA files that point to this checkpoint, and that no "
+            "named HA service explains. Name its service. %s",
+            cluster,
+            hf_stored_roots_advice(evidence->stored, cluster, (char[HF_ERROR_TEXT_MAX]){0}));
     return hf_error_set(
         err, HF_CONFLICT,
         "cluster %.200s has HA files that point to this checkpoint, and that no "

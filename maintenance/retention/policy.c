@@ -27,20 +27,8 @@ static bool is_older_after_gaps(const struct hf_survey *survey, uint64_t written
     return is_older(survey, start_ms, age) || HF_MUTANT(retention_ignores_store_gaps);
 }
 
-/* In a large fleet, crashes can leave new JARs every week. They must not stop the retention for ever, so a deletion
- * that can be undone waits only for a limited time. */
-static bool is_kept_for_waiting_job(const struct hf_retention *retention,
-                                    const struct hf_survey *survey,
-                                    const struct hf_survey_directory *directory,
-                                    struct hf_retention_age age)
-{
-    return hf_survey_may_be_awaited(survey, directory) &&
-           (retention->is_permanent ||
-            !is_older(survey, directory->last_write_ms + HF_STORED_LOST_JOB_MS, age));
-}
-
-static void expire_by_age(const struct hf_retention *retention, const struct hf_survey *survey,
-                          struct hf_survey_directory *directory, struct hf_retention_age age)
+static void expire_by_age(const struct hf_survey *survey, struct hf_survey_directory *directory,
+                          struct hf_retention_age age)
 {
     const uint64_t written_ms = directory->last_write_ms;
 
@@ -55,7 +43,7 @@ static void expire_by_age(const struct hf_retention *retention, const struct hf_
         directory->note =
             "it may be the restore path of a job that the metadata store lacks after an outage or "
             "a restore, so the age counts from the daemon's next start";
-    else if (is_kept_for_waiting_job(retention, survey, directory, age))
+    else if (hf_survey_may_be_awaited(survey, directory))
         directory->note = "an unlisted job has only JARs, and may be waiting to start from it";
     else
         directory->is_expired = true;
@@ -261,12 +249,12 @@ static enum hf_status expire_old(const struct hf_retention *retention, struct hf
             directory->note = "a copy never expires";
         else if (is_flinks_savepoint(directory))
             expire_by_age(
-                retention, survey, directory,
+                survey, directory,
                 HF_MUTANT(retention_takes_savepoints) ? retention->jobs : retention->savepoints);
         else if (is_ended_job(directory) ||
                  (directory->is_per_deployment &&
                   hf_job_results_is_superseded(&results, HF_BYTES_OF_STRING(directory->path), 0)))
-            expire_by_age(retention, survey, directory, retention->jobs);
+            expire_by_age(survey, directory, retention->jobs);
     }
     hf_newest_times_release(&results);
     return status == HF_OK ? HF_OK : hf_error_set(err, status, "out of memory");

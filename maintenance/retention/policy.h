@@ -23,8 +23,6 @@ struct hf_retention {
     uint64_t keep;
     /* The user states that no HA service knows the jobs. */
     bool is_without_ha;
-    /* The files do not move to the trash. */
-    bool is_permanent;
     /* Out: why nothing has expired. HF_CONFLICT: the storage contradicts is_without_ha. */
     struct hf_error failure;
 };

@@ -331,6 +331,7 @@ static enum hf_status take_cluster(struct hf_retirement *r, struct hf_file_sets 
     r->objects = json_object();
     r->failsafe_jobs = json_object();
     if (status == HF_OK) {
+        r->stores = hf_services_stores(&roots.services);
         take_roots(r, &roots);
         keep_quarantined(r, &roots);
         take_records(r, sets);
@@ -397,7 +398,16 @@ static enum hf_status on_ha_file(void *arg, const struct hf_gc_entry *entry)
         return HF_OK;
     if (is_object && entry->modified_ms > *ms)
         *ms = entry->modified_ms;
-    if (!is_object)
+    const enum hf_submission_record record =
+        hf_submission_record_of(HF_BYTES_OF_STRING(entry->path), &l->retirement->stores);
+    if (record == HF_FOREIGN_RECORD)
+        keep_job(l->retirement, l->set->job,
+                 "the job was last started on another daemon, or before a restore of the metadata "
+                 "store. If "
+                 "it has ended there, remove its submission record with `holdfast gc run "
+                 "--ha-folder DIR "
+                 "--holdfast --ended-cluster ID`");
+    if (!is_object && record == HF_NO_RECORD)
         json_object_set_new_nocheck(l->jars, entry->path,
                                     json_integer((json_int_t)entry->modified_ms));
     hf_file_set_add(l->sets, l->set, entry);

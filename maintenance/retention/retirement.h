@@ -31,6 +31,7 @@ struct hf_retirement {
     char not_checked[HF_ERROR_TEXT_MAX];
 
     /* Private; filled by the first plan. */
+    struct hf_store_ids stores;
     json_t *own_roots;
     json_t *jobs;          /* by ID: why all its files are kept, or "" */
     json_t *directories;   /* by URI: {job, recorded: [checkpoint IDs], retains, kept} */

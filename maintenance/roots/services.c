@@ -287,6 +287,20 @@ bool hf_services_include(const struct hf_services *services, enum hf_service_kin
             is_tree_of_daemon(services, other));
 }
 
+struct hf_store_ids hf_services_stores(const struct hf_services *services)
+{
+    const char *texts[] = {services->identities[HF_SERVICE_HOLDFAST],
+                           services->replaced[HF_SERVICE_HOLDFAST]};
+    struct hf_store_ids stores = {0};
+    struct hf_bytes line;
+
+    for (size_t i = 0; i < sizeof texts / sizeof *texts; i++) {
+        if (next_line(&texts[i], ID, &line) && line.size == strlen(ID) + HF_STORE_ID_DIGITS)
+            memcpy(stores.at[i], line.data + strlen(ID), HF_STORE_ID_DIGITS);
+    }
+    return stores;
+}
+
 void hf_services_missing_line(const struct hf_services *services, enum hf_service_kind kind,
                               const char *other, char *out, size_t size)
 {

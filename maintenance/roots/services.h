@@ -17,6 +17,7 @@
 
 #include "base/bytes.h"
 #include "base/error.h"
+#include "gc/formats/submission_record.h"
 #include "gc/store_gaps.h"
 #include "maintenance/roots/kubernetes_scope.h"
 
@@ -88,6 +89,7 @@ bool hf_service_is(enum hf_service_kind kind, const char *own, const char *other
 /* Whether the service with the identity `other` was read. "" stands for any service of the kind. */
 bool hf_services_include(const struct hf_services *services, enum hf_service_kind kind,
                          const char *other);
+struct hf_store_ids hf_services_stores(const struct hf_services *services);
 /* Writes the line that `other` lacks if it is the service of this kind that was read. */
 void hf_services_missing_line(const struct hf_services *services, enum hf_service_kind kind,
                               const char *other, char *out, size_t size);

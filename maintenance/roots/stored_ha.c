@@ -1,20 +1,11 @@
-/* A file in high-availability.storageDir is explained if a source shows its cluster running with that
- * directory, lists its job in that cluster, or points to the file. Any other file may belong to an HA
- * service that was not named, so it keeps its job, the checkpoint that it points to, and the files
- * of this checkpoint. An old copy of the daemon's store may lack jobs of a running cluster, so that cluster
- * does not explain the files from a gap (gc/store_gaps.h). A recent copy shows no gap, so the cluster does not
- * explain the recent job graphs and checkpoint objects of unlisted jobs either. A stopped cluster can continue with its
- * IDs on another daemon, so it does not explain the JARs and objects from after its last checkpoint. */
-#include "maintenance/roots/stored_parts.h"
+/* Reads the HA files that no source explains (ha_paths.h), and keeps what they reference. */
+#include "maintenance/roots/ha_paths.h"
 
-#include "backends/common/json_buf.h"
 #include "base/memory.h"
 #include "base/mutant.h"
 #include "base/text.h"
 #include "base/uri.h"
 #include "gc/formats/ha_files.h"
-#include "gc/sweep/storage_dir.h"
-#include "loop/clock.h"
 #include "maintenance/roots/root_reader.h"
 #include "maintenance/storage/concurrent.h"
 #include "maintenance/storage/confinement.h"
@@ -23,294 +14,6 @@
 
 #include <stdio.h>
 #include <string.h>
-
-enum { NAME_SIZE = 256, KEY_SIZE = 3 * NAME_SIZE };
-
-/* What the path of an HA file, or of the directory of a job's JARs or objects, shows. */
-struct ha_path {
-    enum { NOT_HA, JARS, OBJECTS, COMPLETED_CHECKPOINT, JOB_GRAPH } kind;
-    char cluster[NAME_SIZE];
-    char job[HF_GC_JOB_SIZE + 1]; /* "": only the content shows it */
-    const char *name;
-    /* The URI or path up to the cluster's name. */
-    struct hf_bytes directory;
-    /* From the content: its checkpoint references files outside its job's directory. */
-    bool borrows;
-    /* Its time rules out a job that the store lacks. */
-    bool is_settled;
-    /* Its time is known, and in no gap. */
-    bool is_outside_gaps;
-    /* UINT64_MAX: unknown, or not looked up. */
-    uint64_t written_ms;
-    /* It is not newer than the last checkpoint of its listed job, or else of its cluster. */
-    bool is_before_stop;
-};
-
-static bool take_job(struct hf_bytes name, const char *prefix, struct ha_path *out)
-{
-    const size_t size = strlen(prefix);
-
-    if (name.size != size + HF_GC_JOB_SIZE || memcmp(name.data, prefix, size) != 0 ||
-        !hf_gc_job_is_valid((struct hf_bytes){name.data + size, HF_GC_JOB_SIZE}))
-        return false;
-    memcpy(out->job, name.data + size, HF_GC_JOB_SIZE);
-    return true;
-}
-
-static struct ha_path parse(const char *path)
-{
-    struct ha_path ha = {.kind = NOT_HA, .written_ms = UINT64_MAX};
-    struct hf_bytes at[4] = {{0}}; /* the last segment first */
-    const char *end = path + strlen(path);
-    size_t cluster = 0;
-
-    for (size_t i = 0; i < HF_COUNT_OF(at); i++) {
-        const char *slash = memrchr(path, '/', (size_t)(end - path));
-        if (slash == NULL)
-            break;
-        at[i] = (struct hf_bytes){(const uint8_t *)slash + 1, (size_t)(end - slash - 1)};
-        end = slash;
-    }
-    ha.name = at[0].data != NULL ? (const char *)at[0].data : "";
-    for (size_t i = 0; i < 2 && ha.kind == NOT_HA; i++) {
-        if (hf_bytes_equal(at[i + 1], HF_BYTES_OF_STRING("blob")) && take_job(at[i], "job_", &ha))
-            ha.kind = JARS;
-        else if ((i == 0 || hf_storage_dir_is_object(at[1], at[0])) &&
-                 take_job(at[i], "checkpoints_", &ha))
-            ha.kind = OBJECTS;
-        cluster = i + 1 + (ha.kind == JARS);
-    }
-    if (ha.kind == NOT_HA && at[0].size > 0 && hf_storage_dir_state_name(at[0]) == at[0].size &&
-        strncmp(ha.name, "submittedApplication", 20) != 0) {
-        ha.kind = ha.name[0] == 'c' ? COMPLETED_CHECKPOINT : JOB_GRAPH;
-        cluster = 1;
-    }
-    if (ha.kind == NOT_HA || at[cluster].size == 0)
-        return ha;
-    const char *name = (const char *)at[cluster].data;
-    snprintf(ha.cluster, sizeof ha.cluster, "%.*s", (int)at[cluster].size, name);
-    ha.directory =
-        (struct hf_bytes){(const uint8_t *)path, (size_t)(name - path) + at[cluster].size};
-    return ha;
-}
-
-/* ---------------------------------------------------------------------------- the sources */
-
-/* The directory is named after the last segment of a cluster's name. */
-static struct hf_bytes key_of(const char *kind, const char *cluster, const char *what,
-                              char out[KEY_SIZE])
-{
-    const char *slash = strrchr(cluster, '/');
-
-    snprintf(out, KEY_SIZE, "%s/%.255s/%.255s", kind, slash != NULL ? slash + 1 : cluster, what);
-    return HF_BYTES_OF_STRING(out);
-}
-
-/* Without memory, the files stay unexplained and keep their job. */
-static void explain(struct hf_stored_roots *stored, const char *kind, const char *cluster,
-                    const char *what)
-{
-    char key[KEY_SIZE];
-
-    (void)!hf_gc_refs_add(&stored->explained, key_of(kind, cluster, what, key));
-}
-
-static bool is_explained(const struct hf_stored_roots *stored, const char *kind,
-                         const char *cluster, const char *what)
-{
-    char key[KEY_SIZE];
-
-    return hf_gc_refs_has(&stored->explained, key_of(kind, cluster, what, key));
-}
-
-/* Writes the path of the cluster's directory, with symbolic links resolved. */
-static bool resolve_directory(const struct ha_path *ha, char out[HF_GC_FILES_PATH_MAX])
-{
-    struct hf_location location;
-
-    if (!hf_location_spell(ha->directory, out) || !hf_location_init(&location, out))
-        return false;
-    snprintf(out, HF_GC_FILES_PATH_MAX, "%s", hf_uri_parse(location.resolved).path);
-    hf_location_release(&location);
-    return true;
-}
-
-static void explain_directory(struct hf_stored_roots *stored, const char *ha_file)
-{
-    const struct ha_path ha = parse(ha_file);
-    char resolved[HF_GC_FILES_PATH_MAX];
-
-    if (ha.cluster[0] == '\0' || hf_gc_refs_has(&stored->explained, ha.directory))
-        return;
-    explain(stored, "located", ha.cluster, "");
-    if (hf_gc_refs_add(&stored->explained, ha.directory) == HF_OK &&
-        resolve_directory(&ha, resolved))
-        (void)!hf_gc_refs_add(&stored->explained, HF_BYTES_OF_STRING(resolved));
-}
-
-/* Clusters of different HA services often have the same ID, such as "default". */
-static bool is_cluster_explained(const struct hf_stored_roots *stored, const char *kind,
-                                 const struct ha_path *ha)
-{
-    char resolved[HF_GC_FILES_PATH_MAX];
-
-    return is_explained(stored, kind, ha->cluster, "") &&
-           (!is_explained(stored, "located", ha->cluster, "") ||
-            hf_gc_refs_has(&stored->explained, ha->directory) ||
-            HF_MUTANT(stored_trusts_cluster_id) ||
-            (resolve_directory(ha, resolved) &&
-             hf_gc_refs_has(&stored->explained, HF_BYTES_OF_STRING(resolved))));
-}
-
-static const char *writer_of(const char *object, char out[NAME_SIZE])
-{
-    const struct hf_bytes writer = hf_storage_dir_writer(HF_BYTES_OF_STRING(object));
-
-    snprintf(out, NAME_SIZE, "%.*s", (int)writer.size, (const char *)writer.data);
-    return out;
-}
-
-/* Notes the HA file of the last checkpoint of the job, or with "", of the cluster. */
-static void note_last_file(struct hf_stored_roots *stored, const struct hf_root *root,
-                           const char *job, const char *uri)
-{
-    const uint64_t order = job[0] != '\0' ? root->checkpoint : root->started_ms;
-    char key[KEY_SIZE];
-
-    key_of("last", root->cluster, job, key);
-    const json_t *last = json_object_get(stored->ends, key);
-    if (uri[0] != '\0' && root->checkpoint != 0 &&
-        (last == NULL || order > (uint64_t)hf_json_int(last, "order")))
-        json_object_set_new_nocheck(
-            stored->ends, key,
-            json_pack("{s:I, s:o}", "order", (json_int_t)order, "uri", json_string_nocheck(uri)));
-}
-
-static bool is_listed(const struct hf_stored_roots *stored, const struct ha_path *ha)
-{
-    return ha->job[0] != '\0' && is_explained(stored, "job", ha->cluster, ha->job);
-}
-
-static json_t *last_file_of(const struct hf_stored_roots *stored, const struct ha_path *ha)
-{
-    char key[KEY_SIZE];
-
-    key_of("last", ha->cluster, is_listed(stored, ha) ? ha->job : "", key);
-    return json_object_get(stored->ends, key);
-}
-
-void hf_stored_ha_explain(struct hf_stored_roots *stored, const struct hf_root *root)
-{
-    if (root->kind == HF_ROOT_BORROWER || root->cluster[0] == '\0' || root->ended_ms != 0)
-        return;
-    char writer[NAME_SIZE];
-    explain(stored, "cluster", root->cluster, "");
-    explain(stored, "job", root->cluster, root->job);
-    if (root->kind == HF_ROOT_WRITER)
-        explain(stored, "running", root->cluster, "");
-    if (root->kind == HF_ROOT_WRITER && (root->is_led || strcmp(root->source, "holdfast") != 0))
-        explain(stored, "led", root->cluster, "");
-    if (root->kind == HF_ROOT_HANDLE)
-        explain(stored, "file", "", hf_location_name(root->uri));
-    if (root->object[0] != '\0') {
-        explain(stored, "file", "", hf_location_name(root->object));
-        explain(stored, "writer", root->job, writer_of(hf_location_name(root->object), writer));
-    }
-    /* In failsafe mode, the daemon references the whole directory of a job's objects. */
-    if (root->kind == HF_ROOT_FILES &&
-        strncmp(hf_location_name(root->uri), "checkpoints_", 12) == 0)
-        explain(stored, "objects", root->cluster, root->job);
-    const char *file = root->kind == HF_ROOT_HANDLE ? root->uri : root->object;
-    explain_directory(stored, file);
-    note_last_file(stored, root, root->job, file);
-    note_last_file(stored, root, "", file);
-}
-
-void hf_stored_roots_explain_end(struct hf_stored_roots *stored, const char *cluster,
-                                 const char *job, uint64_t ended_ms)
-{
-    char key[KEY_SIZE];
-
-    key_of("ended", cluster, job, key);
-    json_object_set_new_nocheck(stored->ends, key, json_integer((json_int_t)ended_ms));
-}
-
-/* NULL: no source has recorded the end of the file's job. */
-static const json_t *end_of(const struct hf_stored_roots *stored, const struct ha_path *ha)
-{
-    char key[KEY_SIZE];
-
-    key_of("ended", ha->cluster, ha->job, key);
-    return ha->kind == JARS || ha->kind == OBJECTS ? json_object_get(stored->ends, key) : NULL;
-}
-
-/* Crashes leave many completedCheckpoint files, and the job graph shows the same job. */
-static bool counts_while_recent(const struct hf_stored_roots *stored, const struct ha_path *ha)
-{
-    return stored->options.recent_ms != 0 && (ha->kind == OBJECTS || ha->kind == JOB_GRAPH);
-}
-
-static bool may_be_of_lost_job(const struct hf_stored_roots *stored, const struct ha_path *ha)
-{
-    return (stored->services.gaps.count > 0 || counts_while_recent(stored, ha)) && !ha->is_settled;
-}
-
-/* An application keeps its job ID when it is redeployed, so the store may know only an earlier run. */
-static bool may_be_of_lost_run(const struct hf_stored_roots *stored, const struct ha_path *ha)
-{
-    return stored->services.gaps.count > 0 && counts_while_recent(stored, ha) &&
-           !ha->is_outside_gaps;
-}
-
-/* Whether the cluster may have written the file after it has moved from a named service to another daemon. The JARs of a
- * listed job without a checkpoint cannot be dated. */
-static bool may_be_of_later_run(const struct hf_stored_roots *stored, const struct ha_path *ha)
-{
-    char writer[NAME_SIZE];
-
-    if (ha->is_before_stop || is_cluster_explained(stored, "led", ha) ||
-        HF_MUTANT(stored_trusts_stopped_jobs))
-        return false;
-    if (ha->kind == JARS)
-        return !is_listed(stored, ha) || last_file_of(stored, ha) != NULL;
-    return ha->kind == OBJECTS && !stored->omits_objects &&
-           !is_explained(stored, "objects", ha->cluster, ha->job) &&
-           !is_explained(stored, "writer", ha->job, writer_of(ha->name, writer));
-}
-
-static bool is_job_explained(const struct hf_stored_roots *stored, const struct ha_path *ha)
-{
-    const json_t *end = end_of(stored, ha);
-    const uint64_t ended_ms = (uint64_t)json_integer_value(end);
-
-    return (is_listed(stored, ha) && !may_be_of_later_run(stored, ha)) ||
-           (end != NULL && (ended_ms == 0 || ha->written_ms <= ended_ms));
-}
-
-static bool is_unexplained(const struct hf_stored_roots *stored, const struct ha_path *ha)
-{
-    return stored->reads_ha && ha->kind != NOT_HA &&
-           (may_be_of_lost_job(stored, ha) || !is_cluster_explained(stored, "running", ha) ||
-            may_be_of_later_run(stored, ha)) &&
-           !is_explained(stored, "file", "", ha->name) &&
-           (may_be_of_lost_run(stored, ha) || !is_job_explained(stored, ha));
-}
-
-bool hf_stored_ha_is_unexplained(const struct hf_stored_roots *stored, const char *path)
-{
-    const struct ha_path ha = parse(path);
-
-    return is_unexplained(stored, &ha);
-}
-
-bool hf_stored_ha_is_job_directory(const char *path)
-{
-    const struct ha_path ha = parse(path);
-
-    return ha.job[0] != '\0' && strstr(ha.name, ha.job) != NULL;
-}
-
-/* ---------------------------------------------------------------------------- the files */
 
 static enum hf_status skip_blob(void *arg, const struct hf_blob_key *key, struct hf_error *err)
 {
@@ -357,10 +60,39 @@ static bool is_outside_home(const struct common_directory *common, const char *p
            (strcmp(spelled, home) != 0 && !hf_path_is_below(spelled, home));
 }
 
+static enum hf_status read_record(struct hf_stored_roots *stored, const char *uri,
+                                  struct hf_graph_file *out, struct hf_error *err)
+{
+    struct hf_buf content = HF_BUF(HF_SUBMISSION_RECORD_MAX);
+    enum hf_status status = hf_files_by_uri_read(stored->options.storages, uri, &content, err);
+
+    if (status == HF_TOO_LARGE ||
+        (status == HF_OK && !hf_submission_record_parse(hf_buf_bytes(&content), out->restore_path,
+                                                        sizeof out->restore_path)))
+        status = HF_CORRUPT;
+    hf_buf_release(&content);
+    return status;
+}
+
+static enum hf_status read_serialized(struct hf_stored_roots *stored, const char *uri,
+                                      struct hf_graph_file *graph,
+                                      struct hf_completed_file *completed, struct hf_error *err)
+{
+    struct hf_file_source file;
+    enum hf_status status = hf_file_source_open(&file, stored->options.storages, uri, 0, err);
+
+    if (status != HF_OK)
+        return status;
+    status = graph != NULL ? hf_graph_file_read(&file.source, graph, err)
+                           : hf_completed_file_read(&file.source, completed, err);
+    hf_file_source_close(&file);
+    return status == HF_OK || file.failed ? status : HF_CORRUPT;
+}
+
 /* Adds the job's ID and `borrows`, and writes the checkpoint or restore path. The cache has all three,
  * because these files have random names and never change. */
 static enum hf_status read_pointer(struct hf_stored_roots *stored, const char *uri,
-                                   struct ha_path *ha, char out[HF_GC_FILES_PATH_MAX],
+                                   struct hf_ha_path *ha, char out[HF_GC_FILES_PATH_MAX],
                                    struct hf_error *err)
 {
     struct common_directory common = {.has_file = false};
@@ -368,21 +100,20 @@ static enum hf_status read_pointer(struct hf_stored_roots *stored, const char *u
     struct hf_graph_file graph = {.blob = skip_blob};
     struct hf_gc_ref key = hf_gc_ref_of(HF_BYTES_OF_STRING(uri));
     char texts[sizeof ha->job + HF_GC_FILES_PATH_MAX] = "";
-    struct hf_file_source file;
     struct hf_bytes cached;
     uint64_t borrows;
 
     if (!hf_reference_cache_get(stored->options.cache, key, &borrows, &cached)) {
-        enum hf_status status = hf_file_source_open(&file, stored->options.storages, uri, 0, err);
+        const enum hf_status status =
+            ha->record != HF_NO_RECORD
+                ? read_record(stored, uri, &graph, err)
+                : read_serialized(stored, uri, ha->kind == HF_HA_PATH_JOB_GRAPH ? &graph : NULL,
+                                  &completed, err);
         if (status != HF_OK)
             return status;
-        status = ha->kind == JOB_GRAPH ? hf_graph_file_read(&file.source, &graph, err)
-                                       : hf_completed_file_read(&file.source, &completed, err);
-        hf_file_source_close(&file);
-        if (status != HF_OK)
-            return file.failed ? status : HF_CORRUPT;
-        memcpy(texts, ha->kind == JOB_GRAPH ? graph.job : completed.job, sizeof ha->job);
-        const char *pointer = ha->kind == JOB_GRAPH ? graph.restore_path : completed.directory;
+        memcpy(texts, ha->kind == HF_HA_PATH_JOB_GRAPH ? graph.job : completed.job, sizeof ha->job);
+        const char *pointer =
+            ha->kind == HF_HA_PATH_JOB_GRAPH ? graph.restore_path : completed.directory;
         memcpy(texts + sizeof ha->job, pointer, strlen(pointer) + 1);
         cached = (struct hf_bytes){(const uint8_t *)texts, sizeof ha->job + strlen(pointer) + 1};
         borrows = is_outside_home(&common, pointer);
@@ -396,13 +127,13 @@ static enum hf_status read_pointer(struct hf_stored_roots *stored, const char *u
 }
 
 static enum hf_status keep_job(struct hf_stored_roots *stored, const char *job,
-                               const struct ha_path *ha)
+                               const struct hf_ha_path *ha)
 {
-    char shown[4 * NAME_SIZE];
+    char shown[4 * HF_HA_NAME_SIZE];
     json_auto_t *name = json_string(hf_text_show(ha->cluster, shown, sizeof shown));
 
     return job[0] == '\0' || (json_object_set(stored->unexplained, job, name) == 0 &&
-                              (ha->kind == OBJECTS ||
+                              (ha->kind == HF_HA_PATH_OBJECTS ||
                                json_object_set(stored->unexplained_by_flink, job, name) == 0))
                ? HF_OK
                : HF_NO_MEMORY;
@@ -454,7 +185,7 @@ enum kept_files { BORROWED_FILES, OWN_FILES };
 static void keep_files(struct hf_stored_roots *stored, const char *uri, const char *directory,
                        enum kept_files which)
 {
-    const struct ha_path ha = parse(uri);
+    const struct hf_ha_path ha = hf_ha_path_of(stored, uri);
     struct keeping k = {.stored = stored,
                         .root = {.kind = which == OWN_FILES ? HF_ROOT_HANDLE : HF_ROOT_CHECKPOINT,
                                  .uri = which == OWN_FILES ? uri : hf_text_or(directory, uri),
@@ -529,17 +260,17 @@ void hf_stored_roots_read_retainers(struct hf_stored_roots *stored, const char *
     }
 }
 
-static bool note_pointer(struct hf_stored_roots *stored, const struct ha_path *ha,
+static bool note_pointer(struct hf_stored_roots *stored, const struct hf_ha_path *ha,
                          const char *directory, const char *owner)
 {
     json_auto_t *cluster = json_string_nocheck(ha->cluster);
 
     if (json_object_set_nocheck(stored->pointed, directory, cluster) != 0)
         return false;
-    if ((ha->kind == JOB_GRAPH || (owner[0] != '\0' && strcmp(ha->job, owner) != 0)) &&
+    if ((ha->kind == HF_HA_PATH_JOB_GRAPH || (owner[0] != '\0' && strcmp(ha->job, owner) != 0)) &&
         json_object_set_nocheck(stored->borrowed, directory, cluster) != 0)
         return false;
-    if (ha->kind != JOB_GRAPH)
+    if (ha->kind != HF_HA_PATH_JOB_GRAPH)
         return json_object_set_nocheck(stored->retained, hf_uri_parse(directory).path, cluster) ==
                0;
     if (owner[0] == '\0')
@@ -564,7 +295,7 @@ static bool is_in_configured_root(const struct hf_stored_roots *stored, const ch
 }
 
 /* Only the content shows which job such a file belongs to. */
-static void note_unattributed(struct hf_stored_roots *stored, const struct ha_path *ha,
+static void note_unattributed(struct hf_stored_roots *stored, const struct hf_ha_path *ha,
                               const char *uri, const struct hf_error *why)
 {
     struct hf_error cause = {0};
@@ -593,71 +324,14 @@ static void note_unattributed(struct hf_stored_roots *stored, const struct ha_pa
     }
 }
 
-/* `written_ms` if it is in a gap, or else 0. An unknown time, which is 0, counts as in the latest gap. */
-static uint64_t time_in_gap(const struct hf_store_gaps *gaps, uint64_t written_ms)
-{
-    uint64_t latest_ms = 0;
-
-    for (size_t i = 0; i < gaps->count; i++) {
-        const uint64_t ms = written_ms != 0 ? written_ms : gaps->at[i].until_ms - 1;
-        if (ms > latest_ms && hf_store_gaps_age_start(gaps, ms, hf_clock_wall_ms()) > ms)
-            latest_ms = ms;
-    }
-    return latest_ms;
-}
-
-/* False: no memory. */
-static bool note_submission(struct hf_stored_roots *stored, const char *job, uint64_t written_ms)
-{
-    return (uint64_t)json_integer_value(json_object_get(stored->submitted, job)) >= written_ms ||
-           json_object_set_new(stored->submitted, job, json_integer((json_int_t)written_ms)) == 0;
-}
-
-/* 0: the time is unknown. */
-static uint64_t last_checkpoint_ms(struct hf_stored_roots *stored, const struct ha_path *ha)
-{
-    json_auto_t *last = json_incref(last_file_of(stored, ha));
-    struct hf_gc_entry entry;
-
-    if (last != NULL && json_object_get(last, "ms") == NULL &&
-        hf_files_by_uri_look(stored->options.storages, hf_json_text(last, "uri"), &entry, NULL) ==
-            HF_OK)
-        json_object_set_new(last, "ms", json_integer((json_int_t)entry.modified_ms));
-    return (uint64_t)hf_json_int(last, "ms");
-}
-
-/* Sets `is_settled`. False: no memory. */
-static bool check_time(struct hf_stored_roots *stored, const char *uri, struct ha_path *ha)
-{
-    struct hf_gc_entry entry;
-    const enum hf_status status = hf_files_by_uri_look(stored->options.storages, uri, &entry, NULL);
-    const uint64_t written_ms = status == HF_OK ? entry.modified_ms : 0;
-    const uint64_t now_ms = hf_clock_wall_ms();
-
-    ha->is_settled = ha->is_outside_gaps = status == HF_NOT_FOUND;
-    if (ha->is_settled || written_ms != 0)
-        ha->written_ms = written_ms;
-    ha->is_before_stop =
-        may_be_of_later_run(stored, ha) && ha->written_ms <= last_checkpoint_ms(stored, ha);
-    if (ha->is_settled)
-        return true;
-    const bool has_gaps = !is_listed(stored, ha) || ha->kind != JARS;
-    const uint64_t gap_ms = has_gaps ? time_in_gap(&stored->services.gaps, written_ms) : 0;
-    const bool is_recent =
-        written_ms == 0 || written_ms > now_ms || now_ms - written_ms < stored->options.recent_ms;
-    ha->is_outside_gaps = gap_ms == 0;
-    ha->is_settled = gap_ms == 0 && !(is_recent && counts_while_recent(stored, ha));
-    stored->has_gap_files |= gap_ms != 0;
-    return ha->kind != JARS || note_submission(stored, ha->job, gap_ms);
-}
-
-/* False: no memory. */
-static bool note_start(struct hf_stored_roots *stored, const struct ha_path *ha, const char *uri,
+/* `pointer` is NULL for an unreadable record. False: no memory. */
+static bool note_start(struct hf_stored_roots *stored, const struct hf_ha_path *ha, const char *uri,
                        const char *pointer)
 {
-    const enum hf_stored_start_file kind = ha->kind == JARS        ? HF_STORED_JAR
-                                           : ha->kind == JOB_GRAPH ? HF_STORED_GRAPH
-                                                                   : HF_STORED_CHECKPOINT;
+    const enum hf_stored_start_file kind =
+        ha->kind == HF_HA_PATH_JARS || pointer == NULL ? HF_STORED_JAR
+        : ha->kind == HF_HA_PATH_JOB_GRAPH             ? HF_STORED_GRAPH
+                                                       : HF_STORED_CHECKPOINT;
     char key[HF_GC_JOB_SIZE + HF_GC_FILES_PATH_MAX];
 
     /* An unreadable checkpoint does not show the restore path. */
@@ -669,25 +343,23 @@ static bool note_start(struct hf_stored_roots *stored, const struct ha_path *ha,
                                  pointer);
 }
 
-static enum hf_status read_file(struct hf_stored_roots *stored, const char *uri, bool is_required)
+static enum hf_status read_file(struct hf_stored_roots *stored, const char *uri,
+                                struct hf_ha_path ha, bool is_required)
 {
-    struct ha_path ha = parse(uri);
     char pointer[HF_GC_FILES_PATH_MAX] = "";
     char directory[HF_GC_FILES_PATH_MAX] = "";
     char owner[HF_GC_JOB_SIZE + 1] = "";
     struct hf_error why = {0};
 
-    const bool needs_time = is_cluster_explained(stored, "running", &ha) ||
-                            end_of(stored, &ha) != NULL || is_listed(stored, &ha) ||
-                            (stored->services.gaps.count > 0 && ha.kind != COMPLETED_CHECKPOINT);
-    if (needs_time && is_unexplained(stored, &ha) && !check_time(stored, uri, &ha))
+    if (!hf_ha_path_date(stored, uri, &ha))
         return HF_NO_MEMORY;
-    if (!is_unexplained(stored, &ha))
+    if (!hf_ha_path_is_unexplained(stored, &ha))
         return HF_OK;
+    stored->has_foreign_records |= ha.record == HF_FOREIGN_RECORD;
     /* No cleanup removes the JARs of a listed job, so they must not keep it for ever. */
-    if (ha.kind == JARS && is_listed(stored, &ha))
+    if (ha.kind == HF_HA_PATH_JARS && hf_ha_path_is_of_listed_job(stored, &ha))
         return note_start(stored, &ha, uri, "") ? HF_OK : HF_NO_MEMORY;
-    why.status = ha.kind != JARS ? read_pointer(stored, uri, &ha, pointer, &why) : HF_OK;
+    why.status = ha.kind != HF_HA_PATH_JARS ? read_pointer(stored, uri, &ha, pointer, &why) : HF_OK;
     const bool has_failed =
         why.status != HF_OK && why.status != HF_NOT_FOUND && why.status != HF_CORRUPT;
     if (has_failed && ha.job[0] == '\0' &&
@@ -695,9 +367,12 @@ static enum hf_status read_file(struct hf_stored_roots *stored, const char *uri,
         hf_stored_note_unread(stored, uri, &why);
     else if (has_failed)
         hf_stored_note_hidden_ha(stored, uri, &why);
+    /* An unreadable record does not show the restore path, and neither does a JAR. */
+    if (ha.record != HF_NO_RECORD && why.status != HF_OK && why.status != HF_NOT_FOUND)
+        return note_start(stored, &ha, uri, NULL) ? keep_job(stored, ha.job, &ha) : HF_NO_MEMORY;
     /* A source that lists the cluster does not point to this file, so a crash has left it. */
     if (ha.job[0] == '\0' && (has_failed || why.status == HF_CORRUPT) &&
-        !is_cluster_explained(stored, "cluster", &ha))
+        !hf_ha_path_is_of_listed_cluster(stored, &ha))
         note_unattributed(stored, &ha, uri, &why);
     if (pointer[0] != '\0' && hf_location_spell(HF_BYTES_OF_STRING(pointer), directory) &&
         strcmp(hf_location_name(directory), "_metadata") == 0)
@@ -705,9 +380,10 @@ static enum hf_status read_file(struct hf_stored_roots *stored, const char *uri,
     size_t at = strlen(directory);
     if (hf_gc_path_job(HF_BYTES_OF_STRING(directory), &at))
         memcpy(owner, directory + at, HF_GC_JOB_SIZE);
-    if (ha.job[0] == '\0' && ha.kind == COMPLETED_CHECKPOINT)
+    if (ha.job[0] == '\0' && ha.kind == HF_HA_PATH_COMPLETED_CHECKPOINT)
         memcpy(ha.job, owner, sizeof owner);
-    if (!is_unexplained(stored, &ha))
+    if (!hf_ha_path_is_unexplained(stored, &ha) ||
+        (ha.record != HF_NO_RECORD && why.status == HF_NOT_FOUND))
         return HF_OK;
     if (ha.borrows)
         keep_files(stored, uri, directory, BORROWED_FILES);
@@ -716,11 +392,58 @@ static enum hf_status read_file(struct hf_stored_roots *stored, const char *uri,
     if (status != HF_OK || directory[0] == '\0')
         return status;
     if (!note_pointer(stored, &ha, directory, owner) ||
-        (ha.kind != JOB_GRAPH && owner[0] != '\0' && !note_retainer(stored, uri, directory, owner)))
+        (ha.kind != HF_HA_PATH_JOB_GRAPH && owner[0] != '\0' &&
+         !note_retainer(stored, uri, directory, owner)))
         return HF_NO_MEMORY;
     return owner[0] != '\0' && stored->options.scope_count == 0
                ? keep_job(stored, owner, &ha)
                : keep_snapshot(stored, directory, ha.cluster);
+}
+
+struct objects {
+    char directory[HF_GC_FILES_PATH_MAX];
+    json_t *uris;
+};
+
+static enum hf_status on_object(void *arg, const struct hf_gc_entry *entry)
+{
+    struct objects *objects = arg;
+    char uri[HF_GC_FILES_PATH_MAX];
+
+    return entry->kind != HF_GC_FILE ||
+                   hf_gc_path_in(uri, NULL, objects->directory, entry->path) != HF_OK ||
+                   json_array_append_new(objects->uris, json_string_nocheck(uri)) == 0
+               ? HF_OK
+               : HF_NO_MEMORY;
+}
+
+/* The search has left out the checkpoint objects that a source with the same cluster ID seemed to explain. */
+static enum hf_status read_foreign_objects(struct hf_stored_roots *stored,
+                                           const struct hf_ha_path *record, bool is_required)
+{
+    json_auto_t *uris = json_array();
+    struct objects objects = {.uris = uris};
+    char path[HF_GC_FILES_PATH_MAX];
+    struct hf_gc_files *files;
+    struct hf_error why = {0};
+    enum hf_status status = HF_OK;
+
+    snprintf(objects.directory, sizeof objects.directory, "%.*s/checkpoints_%s",
+             (int)record->directory.size, (const char *)record->directory.data, record->job);
+    why.status = hf_files_by_uri_find_to_list(stored->options.storages, objects.directory, &files,
+                                              path, &why);
+    if (why.status == HF_OK)
+        why.status = files->ops->list(files, path, false, on_object, &objects, &why);
+    if (why.status != HF_OK && why.status != HF_NOT_FOUND)
+        hf_stored_note_hidden_ha(stored, objects.directory, &why);
+    for (size_t i = 0; status == HF_OK && i < json_array_size(uris); i++) {
+        const char *uri = json_string_value(json_array_get(uris, i));
+        struct hf_ha_path ha = hf_ha_path_of(stored, uri);
+        ha.is_foreign = true;
+        if (ha.kind == HF_HA_PATH_OBJECTS)
+            status = read_file(stored, uri, ha, is_required);
+    }
+    return status;
 }
 
 struct reading {
@@ -732,10 +455,13 @@ struct reading {
 static enum hf_status read_task(void *arg, size_t index, struct hf_error *err)
 {
     const struct reading *r = arg;
+    const struct hf_ha_path ha = hf_ha_path_of(r->stored, r->uris[index]);
+    enum hf_status status = read_file(r->stored, r->uris[index], ha, r->are_required);
 
-    return read_file(r->stored, r->uris[index], r->are_required) == HF_OK
-               ? HF_OK
-               : hf_error_set(err, HF_NO_MEMORY, "out of memory");
+    if (status == HF_OK && ha.record == HF_FOREIGN_RECORD &&
+        hf_ha_path_is_of_known_cluster(r->stored, &ha) && hf_ha_path_is_unexplained(r->stored, &ha))
+        status = read_foreign_objects(r->stored, &ha, r->are_required);
+    return status == HF_OK ? HF_OK : hf_error_set(err, HF_NO_MEMORY, "out of memory");
 }
 
 enum hf_status hf_stored_roots_read_ha(struct hf_stored_roots *stored, struct hf_bytes uris,

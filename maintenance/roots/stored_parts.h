@@ -1,6 +1,7 @@
 /* maintenance/roots/stored_parts.h: the state behind stored_roots.h. Private to this directory.
  *
  *   stored_search.c   chooses the directories, and decides what a failure means
+ *   ha_paths.c        decides whether a source explains an HA file
  *   stored_ha.c       reads the HA files that no source explains
  *   stored_roots.c    reads one checkpoint into the index, and answers the queries */
 #ifndef HF_MAINTENANCE_ROOTS_STORED_PARTS_H
@@ -35,7 +36,7 @@ struct hf_stored_roots {
     /* Set during hf_stored_roots_check_borrowers. */
     bool skips_denied_neighbours;
     json_t *loans;
-    /* What the sources list (stored_ha.c), and the cluster of each unexplained job ID. */
+    /* What the sources list (ha_paths.c), and the cluster of each unexplained job ID. */
     bool reads_ha;
     struct hf_gc_refs explained;
     json_t *unexplained;
@@ -47,6 +48,7 @@ struct hf_stored_roots {
     /* {job ID: time of its newest JAR} of the unexplained JARs from a gap. */
     json_t *submitted;
     bool has_gap_files;
+    bool has_foreign_records;
     /* The kinds of unexplained HA files that each job has (stored_starts.c). */
     json_t *starts;
     /* The cluster, by the URI of each checkpoint that an unexplained file points to. */
@@ -67,6 +69,7 @@ struct hf_stored_roots {
     struct hf_error unread;
     /* Those that the last hf_stored_roots_explain has named. */
     struct hf_services services;
+    struct hf_store_ids stores;
 };
 
 /* The URI of a path on the storage of `storage_uri`, as hf_location_spell writes it. */

@@ -87,6 +87,7 @@ void hf_stored_roots_forget(struct hf_stored_roots *stored)
     json_object_clear(stored->corrupt);
     stored->extent = (struct hf_stored_extent){.further = 0};
     stored->unread = (struct hf_error){0};
+    stored->has_foreign_records = false;
 }
 
 void hf_stored_roots_free(struct hf_stored_roots *stored)
@@ -121,6 +122,7 @@ void hf_stored_roots_explain(struct hf_stored_roots *stored, const struct hf_roo
     stored->reads_ha = true;
     stored->omits_objects = roots->objects == HF_OBJECTS_OMITTED;
     stored->services = roots->services;
+    stored->stores = hf_services_stores(&roots->services);
     stored->has_asked_registrations = false;
     hf_gc_refs_release(&stored->explained);
     json_object_clear(stored->ends);

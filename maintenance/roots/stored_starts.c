@@ -214,11 +214,13 @@ const char *hf_stored_roots_advice(const struct hf_stored_roots *stored, const c
                                    char out[HF_ERROR_TEXT_MAX])
 {
     snprintf(out, HF_ERROR_TEXT_MAX,
-             "If the job ended a day ago, run `holdfast gc run --ha-folder DIR --ended-cluster "
+             "If the job ended a day ago and has not moved, run `holdfast gc run --ha-folder DIR "
+             "--ended-cluster "
              "%.60s --holdfast` "
              "(or other HA sources and --apply). If the cluster runs, %s",
              cluster,
              stored->has_gap_files ? "use --sole instead, 30 days after the outage or restore"
-                                   : "omit --ended-cluster");
+             : stored->has_foreign_records ? "use --sole instead"
+                                           : "omit --ended-cluster");
     return out;
 }

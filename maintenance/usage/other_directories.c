@@ -26,8 +26,10 @@ static enum hf_status ha_open(struct judging *j, struct hf_error *err)
     const struct hf_roots *given = j->s->options->roots;
     enum hf_status status = HF_OK;
 
-    j->ha = hf_storage_dir_new(&(struct hf_storage_dir_settings){
-        .now_ms = j->s->is.now_ms, .looked = given != NULL && given->source_count > 0});
+    j->ha = hf_storage_dir_new(
+        &(struct hf_storage_dir_settings){.now_ms = j->s->is.now_ms,
+                                          .stores = hf_services_stores(&j->s->is.services),
+                                          .looked = given != NULL && given->source_count > 0});
     for (size_t i = 0; j->ha != NULL && status == HF_OK && i < roots->count; i++) {
         const struct hf_root *root = &roots->at[i];
         if (root->object[0] != '\0')

@@ -201,16 +201,15 @@ bool hf_survey_may_be_awaited(const struct hf_survey *survey,
     return false;
 }
 
-struct hf_survey_awaited hf_survey_count_awaited(const struct hf_survey *survey)
+size_t hf_survey_count_awaited(const struct hf_survey *survey)
 {
-    struct hf_survey_awaited awaited = {0};
+    size_t count = 0;
 
     for (size_t i = 0; i < survey->count; i++) {
         const struct hf_survey_directory *d = survey->directories[i];
-        awaited.postponed += d->is_postponed && hf_survey_may_be_awaited(survey, d);
-        awaited.expired += d->is_expired && hf_survey_may_be_awaited(survey, d);
+        count += d->is_postponed && hf_survey_may_be_awaited(survey, d);
     }
-    return awaited;
+    return count;
 }
 
 void hf_survey_forget_files(struct hf_survey *survey)

@@ -214,9 +214,10 @@ struct hf_survey {
 };
 
 #define HF_SURVEY_UNEXPLAINED                                                                     \
-    "cluster %.200s has HA files that no named HA service explains. Name its service, or remove " \
-    "the files with `holdfast gc run --ha-folder DIR --ended-cluster ID` and your HA sources "    \
-    "(--sole if the ID is in use again)"
+    "cluster %.200s has HA files that no named HA service explains. Name its service. If those "  \
+    "jobs "                                                                                       \
+    "have ended on every service, run `holdfast gc run --ha-folder DIR --ended-cluster ID` with " \
+    "your HA sources, or with --sole instead if a new cluster has that ID"
 
 #define HF_SURVEY_OBSERVED_NOTE                                                                \
     "the daemon's history lists its snapshots; it can expire after `holdfast observed forget " \
@@ -332,12 +333,8 @@ HF_MUST_USE enum hf_status hf_survey_each_file(const struct hf_survey_directory 
 /* Whether the survey's `waiting` job may start from a checkpoint or savepoint in the directory. */
 bool hf_survey_may_be_awaited(const struct hf_survey *survey,
                               const struct hf_survey_directory *directory);
-/* How many of those directories a retention has postponed, and how many have expired. */
-struct hf_survey_awaited {
-    size_t postponed;
-    size_t expired;
-};
-struct hf_survey_awaited hf_survey_count_awaited(const struct hf_survey *survey);
+/* How many of those directories a retention has postponed. */
+size_t hf_survey_count_awaited(const struct hf_survey *survey);
 
 /* Frees the listing, for a caller that needs only the sums. hf_survey_each_file then finds no file. */
 void hf_survey_forget_files(struct hf_survey *survey);

@@ -270,7 +270,13 @@ void hf_handler_session_open(struct hf_call *call)
     if (status == HF_OK)
         status = session_to_table(call, session.ttl_ms);
     call->passes_quotas = true; /* they have been checked */
-    hf_call_commit(call, status, json_pack("{s:s, s:I}", "session", sid, "ttl_ms", ttl));
+    const struct hf_id *store = call->service->store_id;
+    char store_id[2 * sizeof store->bytes + 1] = "";
+    if (store != NULL)
+        hf_hex_encode(store->bytes, sizeof store->bytes, store_id);
+    hf_call_commit(
+        call, status,
+        json_pack("{s:s, s:I, s:s}", "session", sid, "ttl_ms", ttl, "store_id", store_id));
 }
 
 bool hf_call_session_of_path(struct hf_call *call)

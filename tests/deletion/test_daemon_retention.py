@@ -456,7 +456,7 @@ class DaemonRetention(Retention):
         self.configure()
         self.turn()
         self.assert_intact(checkpoint)
-        self.assertRegex(read(self.daemon.log), b"retention.waiting_job .*kept=1 expired=0")
+        self.assertRegex(read(self.daemon.log), b"retention.waiting_job .*kept=1 ")
         self.clock.advance(wall=8 * DAY)
         self.turn()
         self.assert_deleted(checkpoint + "/_metadata")

@@ -791,11 +791,13 @@ class UnexplainedHaFiles(Evidence):
             if has_namesake:
                 PluginJob(self, "orders", JOB_A, self.cp1).complete(2)
             delete = "checkpoints", "delete", self.uri(stopped), *["--ended"] * (not has_namesake), "--delete"
+            is_refused = has_namesake and not is_corrupt
+            remedy = "--ended-cluster billing" if is_refused else "omit --delete"
             for options in ("--dry-run",), ():
                 result = self.attempt(*delete, *options)
                 self.assert_intact(stopped)
-                self.check(result.code == (UNAVAILABLE if is_corrupt else CONFLICT) and "omit --delete" in result.output, "no remedy is shown")
-            self.prepare(*delete[:-1])
+                self.check(result.code == (UNAVAILABLE if is_corrupt else CONFLICT) and remedy in result.output, "no remedy is shown")
+            self.assertEqual(self.attempt(*delete[:-1]).code, CONFLICT if is_refused else 0, self.explain(""))
 
     def stop_on_zookeeper(self):
         """Returns the only checkpoint of a stopped job, its state files, and a file that it does not reference."""

@@ -1,4 +1,4 @@
-"""A job on an unnamed daemon has only its JARs on the storage until it gets slots. Any earlier snapshot may be its restore path."""
+"""With the plugin 0.8.0 or older, a job on an unnamed daemon has only its JARs on the storage until it gets slots. Any earlier snapshot may be its restore path."""
 import itertools
 import uuid
 
@@ -9,16 +9,37 @@ from tests.deletion.scenario import JOB_A, JOB_B, PluginJob
 from tests.deletion.test_retention import JOB_C, MONTH, Retention
 
 
-class WaitingJobs(Retention):
+class SecondDaemon(Retention):
+    def prune(self):
+        return self.prepare("prune", self.uri(self.storage.root), *MONTH, "--savepoints-older-than", "30d", "--holdfast", "--yes")
+
+    def later(self, write):
+        """Calls `write` an hour after the last event, and an hour before the next."""
+        self.storage.snapshot()
+        self.clock.advance(wall=HOUR)
+        result = write()
+        self.storage.snapshot()
+        self.clock.advance(wall=HOUR)
+        return result
+
+    def object_file(self, job, writer, pointer=""):
+        path = f"{self.storage.ha_directory}/blue/checkpoints_{job}/checkpoint-2-{writer}-{uuid.uuid4().hex[:8]}"
+        self.storage.write(path, flink_format.completed_checkpoint(2, self.uri(pointer or f"{self.cp1}/{job}/chk-2"), self.clock.now_ms(), True))
+        return path
+
+    def commit(self, job):
+        checkpoint, now = self.checkpoint(job.directory, 1), self.clock.now_ms()
+        job.session.add_checkpoint(job.id, Pointer(1, self.uri(checkpoint), True, object=self.uri(self.object_file(job.id, "0123456789ab-3", checkpoint))), now, now)
+        return checkpoint
+
+
+class WaitingJobs(SecondDaemon):
     def submit(self, cluster="standby"):
         self.storage.snapshot()
         self.clock.advance(wall=HOUR)
         self.jar(cluster, f"job_{JOB_B}")
         self.storage.snapshot()
         self.clock.advance(wall=HOUR)
-
-    def prune(self):
-        return self.prepare("prune", self.uri(self.storage.root), *MONTH, "--savepoints-older-than", "30d", "--holdfast", "--yes")
 
     def test_explicit_deletions_keep_what_a_waiting_job_may_start_from(self):
         for storage in ({}, {"in_bucket": True}):
@@ -52,15 +73,10 @@ class WaitingJobs(Retention):
             self.prune()
             self.assert_deleted(savepoint + "/_metadata", checkpoint + "/_metadata")
 
-    def test_an_overdue_snapshot_moves_to_the_trash_but_is_not_deleted_permanently(self):
-        checkpoint, _ = self.ended(self.cp1, days=40)
+    def test_a_retention_also_keeps_a_snapshot_that_has_expired_long_ago(self):
+        checkpoint, _ = self.ended(self.cp1, days=400)
         self.submit()
-        self.retain(*MONTH, "--holdfast", "--delete", "--yes")
-        self.assert_intact(checkpoint)
-        result = self.prune()
-        self.assertRegex(result.output, f"not checked: .*{JOB_B}")
-        self.assert_deleted(checkpoint + "/_metadata")
-        self.prepare("undo", self.undo_id(result), "--yes")
+        self.assertIn(JOB_B, self.prune().output)
         self.assert_intact(checkpoint)
 
     def test_unclaimed_ends_the_wait_of_a_retention(self):
@@ -142,13 +158,14 @@ class WaitingJobs(Retention):
             self.prune()
             (self.assert_exist if is_later else self.assert_deleted)(checkpoint + "/_metadata")
 
-    def test_an_early_purge_keeps_an_overdue_snapshot(self):
+    def test_an_early_purge_keeps_what_a_waiting_job_may_start_from(self):
         for storage in ({}, {"in_bucket": True}):
             self.sandbox.reset({}, **storage)
             checkpoint, _ = self.ended(self.cp1, days=40)
             self.submit()
             purge = "gc", "purge", "--folder", self.uri(self.storage.root), "--older-than", "0s", "--holdfast", "--yes"
-            run = self.undo_id(self.prune())
+            expiry = "gc", "run", "--folder", self.uri(self.storage.root), *MONTH, "--holdfast", "--unclaimed", "--yes"
+            run = self.undo_id(self.prepare(*expiry))
             self.clock.advance(wall=HOUR)
             held = self.holdfast(*purge)
             self.check(held.code == 8 and JOB_B in held.output, "the purge did not keep the run for the job")
@@ -156,7 +173,7 @@ class WaitingJobs(Retention):
             self.assert_intact(checkpoint)
             self.clock.advance(wall=40 * DAY)
             self.submit()
-            run = self.undo_id(self.prune())
+            run = self.undo_id(self.prepare(*expiry))
             self.clock.advance(wall=HOUR)
             self.prepare(*purge, "--unclaimed")
             self.assertEqual(self.holdfast("undo", run, "--yes").code, 5)
@@ -166,25 +183,6 @@ class WaitingJobs(Retention):
         run = self.undo_id(self.prune())
         self.submit()
         self.prepare("gc", "purge", run, "--holdfast", "--yes")
-
-    def later(self, write):
-        """Calls `write` an hour after the last event, and an hour before the next."""
-        self.storage.snapshot()
-        self.clock.advance(wall=HOUR)
-        result = write()
-        self.storage.snapshot()
-        self.clock.advance(wall=HOUR)
-        return result
-
-    def object_file(self, job, writer, pointer=""):
-        path = f"{self.storage.ha_directory}/blue/checkpoints_{job}/checkpoint-2-{writer}-{uuid.uuid4().hex[:8]}"
-        self.storage.write(path, flink_format.completed_checkpoint(2, self.uri(pointer or f"{self.cp1}/{job}/chk-2"), self.clock.now_ms(), True))
-        return path
-
-    def commit(self, job):
-        checkpoint, now = self.checkpoint(job.directory, 1), self.clock.now_ms()
-        job.session.add_checkpoint(job.id, Pointer(1, self.uri(checkpoint), True, object=self.uri(self.object_file(job.id, "0123456789ab-3", checkpoint))), now, now)
-        return checkpoint
 
     def test_a_stopped_job_may_continue_from_a_savepoint_on_another_daemon(self):
         for state, is_deleted in itertools.product(("waiting", "restored", "another job", "not moved"), (False, True)):

@@ -2,6 +2,7 @@
 from __future__ import annotations
 
 import glob
+import json
 import os
 import random
 import re
@@ -18,7 +19,7 @@ from tests.lib import recovery_files
 MAX_CLUSTERS = 4
 FIXED_IDS = ("0" * 32, "0" * 32, "f" * 32)
 APPLICATION_ID = "a" * 32
-#: This cluster runs a plugin that writes no checkpoint objects.
+#: This cluster runs a plugin that writes neither checkpoint objects nor submission records.
 WITHOUT_OBJECTS = "c1x"
 #: How far a JobManager gets with a checkpoint.
 STARTED, METADATA_WRITTEN, REGISTERED, PARTLY_DISCARDED, DISCARDED, FINISHED = range(6)
@@ -34,6 +35,16 @@ def _delete(world: World, path: str) -> None:
     world.storage.remove(path)
     world.imported_files.discard(path)
     world.deleted_by_flink.add(path)
+
+
+def _write_record(world: World, cluster: Cluster, job_id: str) -> None:
+    if cluster.name == WITHOUT_OBJECTS or not cluster.session or isinstance(cluster.store, FlinkHaStore):
+        return
+    prefix = f"{world.storage.ha_directory}/{cluster.name}/blob/job_{job_id}/blob_holdfast-"
+    content = json.dumps({"format": 1, "restore_path": cluster.restore_paths.get(job_id, "")}).encode()
+    for path in glob.glob(prefix + "*"):
+        _delete(world, path)
+    world.storage.write(f"{prefix}{world.daemon.get('/v1/status')['store_id']}-{zlib.crc32(content):08x}-{len(world.trace):08x}", content)
 
 
 def start_jobmanager(world: World, cluster: Cluster) -> bool:
@@ -163,6 +174,8 @@ def submit(world: World, rng: random.Random, below: str = "") -> None:
         cluster.store.add(cluster.name, job_id, GRAPH, graph, f"{rng.getrandbits(48):012x}")
     elif cluster.session:
         cluster.session.call("PUT", f"/graphs/{job_id}", graph)
+        cluster.restore_paths[job_id] = world.storage.uri(source) if source else ""
+        _write_record(world, cluster, job_id)
         if cluster.is_application:
             cluster.session.call("PUT", f"/applications/{APPLICATION_ID}", recovery_files.application(APPLICATION_ID, b"a jar"))
             world.storage.write(f"{blobs}/application_{APPLICATION_ID}/{recovery_files.blob_name(b'a jar')}", b"a jar")
@@ -281,6 +294,7 @@ def _recover(world: World, rng: random.Random, cluster: Cluster) -> None:
     for job_id, stored in jobs.items():
         if not stored.has_graph:
             continue
+        _write_record(world, cluster, job_id)
         job = _run_job(world, rng, cluster, job_id, list(stored.checkpoints), stored.counter)
         if job.retained and (restored := job.retained[0]).is_restore_path:
             job.retained = []

@@ -68,6 +68,7 @@ class Cluster:
     session: Session | None = None
     jobs: dict[str, Job] = field(default_factory=dict)
     claim_modes: dict[str, str] = field(default_factory=dict)
+    restore_paths: dict[str, str] = field(default_factory=dict)
     legacy_files: set[str] = field(default_factory=set)  # restored in LEGACY mode, so Flink never deletes them
 
 

@@ -64,6 +64,7 @@ public final class Cluster {
     final Deployment deployment;
     final Recovery recovery;
     final Warmup warmup;
+    final SubmissionRecords submissions = new SubmissionRecords(this);
     /** Ends the process without shutdown hooks. Tests replace it. */
     volatile Runnable halt = () -> Runtime.getRuntime().halt(FATAL_EXIT_CODE);
     private volatile Leadership leadership;

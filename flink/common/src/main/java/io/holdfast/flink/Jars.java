@@ -34,6 +34,9 @@ final class Jars {
                                 }
                                 return method.getReturnType() == boolean.class ? true : null;
                             }
+                            if (method.getName().equals("deleteAll")) {
+                                cluster.submissions.ended(String.valueOf(arguments[0]));
+                            }
                             try {
                                 return method.invoke(jars, arguments);
                             } catch (InvocationTargetException e) {

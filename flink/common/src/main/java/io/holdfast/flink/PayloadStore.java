@@ -132,6 +132,9 @@ public final class PayloadStore<T extends Serializable> implements StateHandleSt
         put(name, InstantiationUtil.serializeObject(state), quarantined.isTextual() ? "any" : "absent",
                 kind.equals(GRAPHS) ? RunFacts.ofGraph(state, cluster.configuration) : null);
         setAside.remove(name);
+        if (kind.equals(GRAPHS)) {
+            cluster.submissions.submitted(name, state);
+        }
         if (kind.equals("graphs") && cluster.isApplication()) {
             cluster.recovery.submitted(name);
         }
@@ -163,7 +166,18 @@ public final class PayloadStore<T extends Serializable> implements StateHandleSt
         if (known == null && !exists(name).isExisting()) {
             throw new NotExistException(kind + "/" + name + " does not exist");
         }
-        return new Handle(name, known);
+        return new Handle(name, known) {
+            private static final long serialVersionUID = 1L;
+
+            @Override
+            public T retrieveState() throws IOException, ClassNotFoundException {
+                T state = super.retrieveState();
+                if (kind.equals(GRAPHS)) {
+                    cluster.submissions.recovered(name, state);
+                }
+                return state;
+            }
+        };
     }
 
     JsonNode list() throws IOException {
@@ -397,7 +411,7 @@ public final class PayloadStore<T extends Serializable> implements StateHandleSt
     }
 
     /** Reads the payload when asked, unless it has just been read. */
-    private final class Handle implements RetrievableStateHandle<T> {
+    private class Handle implements RetrievableStateHandle<T> {
         private static final long serialVersionUID = 1L;
         private final String name;
         private transient T known;

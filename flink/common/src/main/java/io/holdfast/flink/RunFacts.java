@@ -43,10 +43,10 @@ final class RunFacts {
             facts.put("name", name == null ? "" : name.substring(0, size).replace('\0', ' '));
             /* A StreamGraph may not have its settings yet. */
             facts.put("periodic", call(graph, "getCheckpointingSettings") == null || (Boolean) call(graph, "isCheckpointingEnabled"));
-            SavepointRestoreSettings restore = (SavepointRestoreSettings) call(graph, "getSavepointRestoreSettings");
-            if (restore != null && restore.restoreSavepoint()) {
+            String restorePath = restorePath(graph);
+            if (!restorePath.isEmpty()) {
                 /* The daemon omits a text that is no path, and still records that the job is restored. */
-                facts.put("restore_path", fits(restore.getRestorePath()) ? restore.getRestorePath() : "?");
+                facts.put("restore_path", fits(restorePath) ? restorePath : "?");
             }
             Configuration job = (Configuration) call(graph, "getJobConfiguration");
             job.getOptional(CheckpointingOptions.SAVEPOINT_DIRECTORY)
@@ -56,6 +56,17 @@ final class RunFacts {
             return header("graph", facts);
         } catch (ReflectiveOperationException | IOException | RuntimeException | LinkageError e) {
             LOG.debug("Holdfast: the job graph is stored without a description", e);
+            return null;
+        }
+    }
+
+    /** "": the job has none. Null: the graph does not show it. */
+    static String restorePath(Object graph) {
+        try {
+            SavepointRestoreSettings restore = (SavepointRestoreSettings) call(graph, "getSavepointRestoreSettings");
+            return restore != null && restore.restoreSavepoint() ? restore.getRestorePath() : "";
+        } catch (ReflectiveOperationException | RuntimeException | LinkageError e) {
+            LOG.debug("Holdfast: the job graph does not show its restore path", e);
             return null;
         }
     }

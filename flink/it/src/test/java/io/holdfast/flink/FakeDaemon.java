@@ -87,6 +87,8 @@ final class FakeDaemon implements AutoCloseable {
     private final List<Stream> watches = new ArrayList<>();
     private final TreeMap<String, ObjectNode> components = new TreeMap<>();
     private final List<String> requests = new ArrayList<>();
+    /** Null: a daemon that does not report it. */
+    volatile String storeId = "3".repeat(32);
     /** The response to GET …/quarantines. Null: a daemon that predates deployments. */
     volatile JsonNode quarantines = JSON.createArrayNode();
     /** The body of the last PUT …/deployment. */
@@ -569,7 +571,7 @@ final class FakeDaemon implements AutoCloseable {
                 contend();
             }
         }
-        out.put("remaining_ms", ttl).put("opened_ms", openedMs);
+        out.put("remaining_ms", ttl).put("opened_ms", openedMs).put("store_id", storeId);
         notifyAll();
     }
 

@@ -1,0 +1,168 @@
+package io.holdfast.flink;
+
+import org.apache.flink.core.fs.FileStatus;
+import org.apache.flink.core.fs.FileSystem;
+import org.apache.flink.core.fs.Path;
+import org.apache.flink.runtime.highavailability.HighAvailabilityServicesUtils;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+import java.io.IOException;
+import java.io.OutputStream;
+import java.time.Duration;
+import java.util.Arrays;
+import java.util.List;
+import java.util.Map;
+import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ConcurrentHashMap;
+import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.ThreadLocalRandom;
+import java.util.concurrent.TimeUnit;
+
+/**
+ * Writes a submission record for each job: a small file that shows the job's metadata store and its restore path to a cleanup that
+ * does not read that store. With Flink's own HA, the job graph on the storage shows the same. The record is beside the job's JARs,
+ * so Flink deletes it when the job ends.
+ *
+ * <p>Flink deletes all HA data of a job whose submission fails, so a failed write is only logged and repeated.
+ */
+final class SubmissionRecords {
+    private static final Logger LOG = LoggerFactory.getLogger(SubmissionRecords.class);
+    /** Followed by STORE-HASH-RANDOM. Releases without these records treat the file as a JAR. */
+    private static final String PREFIX = "blob_holdfast-";
+    private static final Duration SUBMISSION_WAIT = Duration.ofSeconds(2);
+    private static final Duration RETRY_PAUSE_MAX = Duration.ofSeconds(60);
+    private static final int THREADS = 4;
+
+    private final Cluster cluster;
+    private final ExecutorService writers = Cluster.pool(THREADS, Cluster.threads("holdfast-submission-records"));
+    /** The latest write of each job, until it has finished. */
+    private final Map<String, Write> pending = new ConcurrentHashMap<>();
+    /** "": the daemon is too old to report it. */
+    private volatile String storeId = "";
+
+    SubmissionRecords(Cluster cluster) {
+        this.cluster = cluster;
+    }
+
+    void useStore(String id) {
+        storeId = id;
+    }
+
+    /** Call after the daemon has stored the job graph. */
+    void submitted(String job, Object graph) throws IOException {
+        try {
+            Write write = start(job, graph, false);
+            if (write != null && !write.attempted.await(SUBMISSION_WAIT.toMillis(), TimeUnit.MILLISECONDS)) {
+                LOG.warn("Holdfast: the submission record of job {} is still being written to {}", job, write.directory);
+            }
+        } catch (InterruptedException e) {
+            Thread.currentThread().interrupt();
+        }
+    }
+
+    /** The job may come from an older plugin, an import or a restored store. This call does not block. */
+    void recovered(String job, Object graph) throws IOException {
+        start(job, graph, true);
+    }
+
+    /** Call before Flink deletes the job's JARs. */
+    void ended(String job) {
+        Write write = pending.remove(job);
+        if (write != null) {
+            write.hasEnded = true;
+        }
+    }
+
+    private Write start(String job, Object graph, boolean mayExist) throws IOException {
+        String restorePath = RunFacts.restorePath(graph);
+        Leadership fence = cluster.leadership();
+        if (restorePath == null || fence == null || storeId.isEmpty()) {
+            return null;
+        }
+        byte[] content = Client.JSON.writeValueAsBytes(Client.object().put("format", 1).put("restore_path", restorePath));
+        Write write = new Write(job, fence, content, mayExist);
+        pending.put(job, write);
+        writers.execute(write);
+        return write;
+    }
+
+    private final class Write implements Runnable {
+        final CountDownLatch attempted = new CountDownLatch(1);
+        final Path directory;
+        volatile boolean hasEnded;
+        private final String job;
+        private final Leadership fence;
+        private final byte[] content;
+        private final String prefix;
+        /** False for a submission, whose time a cleanup reads from the file. */
+        private final boolean mayExist;
+        private long pauseMs;
+
+        Write(String job, Leadership fence, byte[] content, boolean mayExist) {
+            this.job = job;
+            this.fence = fence;
+            this.content = content;
+            this.mayExist = mayExist;
+            this.prefix = String.format("%s%s-%08x-", PREFIX, storeId, Arrays.hashCode(content));
+            this.directory = new Path(
+                    HighAvailabilityServicesUtils.getClusterHighAvailableStoragePath(cluster.configuration), "blob/job_" + job);
+        }
+
+        private boolean isCurrent() {
+            return pending.get(job) == this && fence.same(cluster.leadership());
+        }
+
+        @Override
+        public void run() {
+            try {
+                if (isCurrent()) {
+                    replaceRecords();
+                }
+                pending.remove(job, this);
+            } catch (IOException | RuntimeException e) {
+                if (pauseMs == 0) {
+                    LOG.warn("Holdfast: the submission record of job {} cannot be written to {}, and the write is repeated. Until it "
+                            + "succeeds, only cleanups that read this daemon keep the job's restore path: {}", job, directory, e.toString());
+                }
+                pauseMs = Math.min(RETRY_PAUSE_MAX.toMillis(), Math.max(1000, 2 * pauseMs));
+                CompletableFuture.delayedExecutor(pauseMs, TimeUnit.MILLISECONDS, writers).execute(this);
+            } finally {
+                attempted.countDown();
+            }
+        }
+
+        /** Flink deletes the whole directory with this job, so no other run with the same IDs can rely on it any longer. */
+        private void replaceRecords() throws IOException {
+            FileSystem files = directory.getFileSystem();
+            List<FileStatus> earlier = StateFiles.list(directory);
+            String name = earlier.stream()
+                    .filter(each -> mayExist && each.getPath().getName().startsWith(prefix) && each.getLen() == content.length)
+                    .map(each -> each.getPath().getName())
+                    .findFirst()
+                    .orElse(null);
+            if (name == null) {
+                name = String.format("%s%08x", prefix, ThreadLocalRandom.current().nextInt());
+                create(files, new Path(directory, name));
+            }
+            for (FileStatus each : earlier) {
+                if (each.getPath().getName().startsWith(PREFIX) && !each.getPath().getName().equals(name) && isCurrent()) {
+                    files.delete(each.getPath(), false);
+                }
+            }
+        }
+
+        private void create(FileSystem files, Path file) throws IOException {
+            try (OutputStream out = files.create(file, FileSystem.WriteMode.NO_OVERWRITE)) {
+                out.write(content);
+            }
+            if (hasEnded) {
+                files.delete(file, false);
+                if (StateFiles.list(directory).isEmpty()) {
+                    files.delete(directory, false);
+                }
+            }
+        }
+    }
+}

@@ -1,0 +1,144 @@
+"""The plugin's submission record shows a job's daemon and its restore path, whatever the times of its files are."""
+import itertools
+import json
+import re
+import uuid
+
+from tests.deletion.clock import DAY
+from tests.deletion.scenario import JOB_A, JOB_B, PluginJob
+from tests.deletion.test_retention import JOB_C, MONTH
+from tests.deletion.test_waiting_jobs import SecondDaemon
+
+OTHER_STORE = "5" * 32
+
+
+class SubmissionRecords(SecondDaemon):
+    def record(self, cluster, job, restore_path="", store=OTHER_STORE, content=None):
+        path = f"{self.storage.ha_directory}/{cluster}/blob/job_{job}/blob_holdfast-{store}-00000000-{uuid.uuid4().hex[:8]}"
+        self.storage.write(path, json.dumps({"format": 1, "restore_path": restore_path and self.uri(restore_path)}).encode() if content is None else content)
+        self.storage.snapshot()
+        return path
+
+    def own_store(self):
+        return self.daemon.get("/v1/status")["store_id"]
+
+    def savepoints(self, days=40):
+        return self.savepoint("savepoint-aaaaaa-0123456789ab", days=0), self.savepoint("savepoint-bbbbbb-0123456789ab", days=days)
+
+    def test_a_record_keeps_only_its_restore_path_and_does_not_expire(self):
+        for storage, has_jar in (({}, True), ({"in_bucket": True}, True), ({"in_hdfs": True}, False)):
+            self.sandbox.reset({}, **storage)
+            used, unused = self.savepoints()
+            if has_jar:
+                self.later(lambda: self.jar("standby", f"job_{JOB_B}"))
+            record = self.record("standby", JOB_B, used)
+            self.prune()
+            self.assert_deleted(unused + "/_metadata")
+            self.clock.advance(wall=400 * DAY)
+            self.prune()
+            self.assert_intact(used)
+            self.assert_exist(record)
+
+    def test_a_job_that_has_moved_keeps_its_restore_path_in_each_state_of_the_first_daemon(self):
+        for state, moved in itertools.product(("without checkpoint", "stopped", "ended", "idle leader", "deleted"), (JOB_A, JOB_B)):
+            self.sandbox.reset({})
+            used, unused = self.savepoints()
+            job = PluginJob(self, "blue", JOB_A, self.cp1)
+            if state != "without checkpoint":
+                self.commit(job)
+            job.cancel() if state in ("ended", "idle leader") else job.suspend()
+            if state == "deleted":
+                self.prepare("jobs", "delete", "blue", JOB_A, "--yes")
+            files = [self.jar("blue", f"job_{moved}"), self.jar("blue", f"application_{JOB_C}"), self.record("blue", moved, used)]
+            self.clock.advance(wall=3 * DAY)
+            if state in ("idle leader", "deleted"):
+                PluginJob(self, "blue", JOB_C[::-1], self.cp2, submit=False)
+            self.prune()
+            self.assert_intact(used)
+            self.assert_exist(*files)
+            self.assert_deleted(unused + "/_metadata")
+
+    def test_a_leader_with_the_same_cluster_id_does_not_release_the_checkpoint_of_a_moved_job(self):
+        for storage in ({}, {"in_bucket": True}):
+            self.sandbox.reset({}, **storage)
+            self.cancelled_job()
+            self.record("blue", JOB_A)
+            checkpoint = self.checkpoint(f"{self.cp1}/{JOB_A}", 2)
+            object_ = self.later(lambda: self.object_file(JOB_A, "ba9876543210-1", checkpoint))
+            self.clock.advance(wall=100 * DAY)
+            PluginJob(self, "blue", JOB_B, self.cp2)
+            self.assertEqual(self.holdfast("checkpoints", "delete", self.uri(checkpoint), "--holdfast", "--yes").code, 5)
+            self.prune()
+            self.assert_intact(checkpoint)
+            self.assert_exist(object_)
+
+    def test_a_listed_job_does_not_release_a_checkpoint_of_its_run_on_another_daemon(self):
+        job = PluginJob(self, "blue", JOB_A, self.cp1)
+        self.commit(job)
+        job.suspend()
+        checkpoint = self.later(lambda: self.checkpoint(job.directory, 2))
+        self.object_file(JOB_A, "ba9876543210-1", checkpoint)
+        self.later(lambda: None)
+        self.assertEqual(self.holdfast("checkpoints", "delete", self.uri(checkpoint), "--holdfast", "--yes").code, 5)
+        self.assert_intact(checkpoint)
+
+    def test_a_retirement_keeps_a_moved_job_and_its_restore_path(self):
+        for moved in JOB_A, JOB_B:
+            self.sandbox.reset({})
+            checkpoint, _ = self.cancelled_job(job_id=JOB_C)
+            PluginJob(self, "blue", JOB_A, self.cp1).suspend()
+            record = self.record("blue", moved, checkpoint)
+            retirement = self.holdfast("clusters", "delete", "blue", "--with-files", "--unclaimed", "--yes")
+            self.assert_intact(checkpoint)
+            self.assert_exist(record)
+            self.prepare("undo", self.undo_id(retirement), "--yes")
+            self.clock.advance(wall=2 * DAY)
+            suggested = re.search("`holdfast (gc run --ha-folder[^`]*)`", retirement.output)[1].replace("DIR", self.storage.ha_directory).replace("ID", "blue")
+            self.prepare(*suggested.split(), *(() if "--holdfast" in suggested else ("--holdfast",)), "--yes")
+            self.prepare("clusters", "delete", "blue", "--with-files", "--yes")
+            self.assert_deleted(record, checkpoint + "/_metadata")
+
+    def test_the_records_of_a_named_daemon_keep_nothing(self):
+        for state in "running", "stopped", "retired":
+            self.sandbox.reset({})
+            used, _ = self.savepoints()
+            job = PluginJob(self, "blue", JOB_A, self.cp1)
+            self.commit(job)
+            record = self.later(lambda: self.record("blue", JOB_A, used, self.own_store()))
+            if state != "running":
+                job.suspend()
+            if state == "retired":
+                self.prepare("clusters", "delete", "blue", "--with-files", "--yes")
+            self.prune()
+            self.assert_deleted(used + "/_metadata")
+            (self.assert_deleted if state == "retired" else self.assert_exist)(record)
+
+    def test_a_recent_record_shows_a_job_that_a_copy_of_the_store_lacks(self):
+        used, unused = self.savepoints()
+        PluginJob(self, "blue", JOB_A, self.cp1)
+        self.record("blue", JOB_B, used, self.own_store())
+        self.prune()
+        self.assert_intact(used)
+        self.assert_deleted(unused + "/_metadata")
+
+    def test_a_record_is_obsolete_while_a_named_source_runs_its_job(self):
+        used, _ = self.savepoints()
+        self.record("blue", JOB_A, used)
+        self.commit(PluginJob(self, "blue", JOB_A, self.cp1))
+        self.prune()
+        self.assert_deleted(used + "/_metadata")
+
+    def test_an_unreadable_record_keeps_all_earlier_snapshots(self):
+        for content in b"", b'{"format": 1, "restore_pa', b'{"format": 2, "restore_path": ""}', b" " * 100_000:
+            self.sandbox.reset({})
+            used, _ = self.savepoints()
+            self.record("standby", JOB_B, content=content)
+            self.prune()
+            self.assert_intact(used)
+
+    def test_unclaimed_does_not_override_a_record(self):
+        checkpoint, _ = self.ended(self.cp1, JOB_C)
+        self.record("standby", JOB_B, checkpoint)
+        self.retain(*MONTH, "--holdfast", "--unclaimed", "--yes")
+        self.assertEqual(self.holdfast("checkpoints", "delete", self.uri(checkpoint), "--ended", "--unclaimed", "--holdfast", "--yes").code, 5)
+        self.assert_intact(checkpoint)
