@@ -293,6 +293,10 @@ void hf_gc_cli_plan_summary(struct hf_gc_cli_plan *p)
                     "named HA service lists. Name that job's service, or pass --sole if its "
                     "HA metadata was deleted",
                     p->plan.count[HF_GC_HA_OTHER_JOB]);
+    if (p->plan.count[HF_GC_HA_YOUNG] > 0 &&
+        (p->cli->opt.sole || p->cli->opt.ended_cluster != NULL))
+        hf_cli_warn("%" PRIu64 " file(s) are kept because they are younger than --min-age",
+                    p->plan.count[HF_GC_HA_YOUNG]);
     if (p->plan.count[HF_GC_HA_LATER] > 0)
         hf_cli_warn("%" PRIu64
                     " file(s) are kept because they are newer than the last activity of "

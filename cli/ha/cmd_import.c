@@ -444,12 +444,14 @@ static int fail_unfinished(const struct command *c, const struct hf_error *err)
 {
     const int code = hf_cli_fail(err);
 
-    if (c->target.import.source_metadata > 0) {
+    if (c->target.import.source_metadata > 0)
         hf_cli_print(stderr,
                      "The source's _metadata may already have the new paths. Repeat the "
                      "import, or undo it.\n");
+    else if (c->target.import.created > 0)
+        hf_cli_print(stderr, "The import has written files. Repeat it, or undo it.\n");
+    if (c->target.import.source_metadata > 0 || c->target.import.created > 0)
         hf_import_target_print_undo(&c->target, stderr);
-    }
     return code;
 }
 

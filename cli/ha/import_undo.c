@@ -15,6 +15,7 @@
 #include "cli/ha/undo.h"
 #include "cli/service/trash_check.h"
 #include "maintenance/migrate/import_listing.h"
+#include "maintenance/migrate/import_submissions.h"
 #include "maintenance/migrate/import_record.h"
 
 #include <inttypes.h>
@@ -312,7 +313,12 @@ static enum hf_status undo_all(struct undo *u, struct hf_error *err)
                                    "the cluster in only one of them")
                    : status;
     hf_import_listing_remove(m);
-    status = hf_import_undo_files(m, &roots, err);
+    json_auto_t *daemon = NULL;
+    if (m->target == HF_HA_HOLDFAST)
+        (void)!hf_cli_get(u->target.cli, "/v1/status", &daemon, &(struct hf_error){0});
+    status = hf_import_submissions_remove(m, hf_json_text(daemon, "store_id"), err);
+    if (status == HF_OK)
+        status = hf_import_undo_files(m, &roots, err);
     if (status != HF_OK)
         return hf_error_wrap(
             err, status,

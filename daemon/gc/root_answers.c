@@ -55,6 +55,12 @@ static void roots_listed(struct hf_root_request *request, enum hf_status status)
     answer_write(a, status == HF_OK && id == NULL ? HF_NO_MEMORY : status, roots_write);
 }
 
+static void registration_write(struct hf_wire *reply, const char *directory, bool has_had_job)
+{
+    hf_wire_borrowed(reply, &directory);
+    HF_WIRE(reply, has_had_job);
+}
+
 static void registrations_write(struct hf_job *job)
 {
     struct answer *a = HF_CONTAINER_OF(job, struct answer, job);
@@ -67,13 +73,14 @@ static void registrations_write(struct hf_job *job)
     if (id == NULL)
         hf_wire_fail(reply);
     while (id != NULL && hf_cluster_next(a->ks, &ref)) {
-        const char *directory = info.checkpoint_dir;
         hf_background_yield();
-        if (!hf_cluster_get(a->ks, &ref, &info) || directory[0] == '\0')
+        if (!hf_cluster_get(a->ks, &ref, &info))
             continue;
-        bool has_had_job = id[0] != '\0' && hf_collect_has_had_job(a->ks, &ref, id);
-        hf_wire_borrowed(reply, &directory);
-        HF_WIRE(reply, has_had_job);
+        if (info.checkpoint_dir[0] != '\0')
+            registration_write(reply, info.checkpoint_dir,
+                               id[0] != '\0' && hf_collect_has_had_job(a->ks, &ref, id));
+        if (id[0] == '\0' && info.storage_dir[0] != '\0')
+            registration_write(reply, info.storage_dir, false);
     }
 }
 

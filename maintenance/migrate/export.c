@@ -14,6 +14,7 @@
 #include "base/mutant.h"
 #include "base/uri.h"
 #include "gc/formats/ha_files.h"
+#include "gc/formats/submission_record.h"
 #include "maintenance/sources/result_stores.h"
 #include "maintenance/storage/checkpoint_files.h"
 #include "maintenance/migrate/archived_checkpoint.h"
@@ -657,7 +658,8 @@ static enum hf_status add_blob(void *arg, const struct hf_gc_entry *entry)
     char uri[HF_GC_FILES_PATH_MAX];
     json_int_t file;
 
-    if (entry->kind != HF_GC_FILE)
+    /* A submission record describes the source, and would be false at the target. */
+    if (entry->kind != HF_GC_FILE || strstr(entry->path, "/" HF_SUBMISSION_RECORD_PREFIX) != NULL)
         return HF_OK;
     enum hf_status status = hf_gc_path(uri, b->err, "%s/%s", b->folder, entry->path);
     if (status == HF_OK)

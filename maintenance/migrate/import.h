@@ -164,6 +164,8 @@ HF_MUST_USE enum hf_status hf_import_bytes(const struct hf_import *m, const json
 const json_t *hf_import_archived(const struct hf_import *m, json_int_t file);
 /* The file of the plan whose index is the member `key` of `item`, or NULL. */
 json_t *hf_import_planned(const struct hf_import *m, const json_t *item, const char *key);
+/* The restore path of a planned job without checkpoints, or "". */
+const char *hf_import_restore_path(const struct hf_import *m, const json_t *job);
 /* The _metadata that the plan has for a directory at the target, or NULL. */
 const json_t *hf_import_planned_metadata(const struct hf_import *m, const char *directory);
 /* The directory that has a snapshot's own files: the job's for chk-N, otherwise the snapshot's. */

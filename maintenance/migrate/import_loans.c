@@ -1,6 +1,6 @@
 /* Leaves notes (maintenance/roots/borrower_notes.h) in the directories that the imported jobs start
  * from. The next cleanup there may not know the new HA service yet. */
-#include "maintenance/migrate/import.h"
+#include "maintenance/migrate/import_submissions.h"
 
 #include "backends/common/json_buf.h"
 #include "backends/registry.h"
@@ -15,7 +15,7 @@
 
 #include <string.h>
 
-static const char *restore_path_of(const struct hf_import *m, const json_t *job)
+const char *hf_import_restore_path(const struct hf_import *m, const json_t *job)
 {
     return hf_text_or(
         hf_json_text(job, "restore_path"),
@@ -166,8 +166,8 @@ static enum hf_status find_loans(const struct hf_import *m, const char *store_id
             continue;
         for (size_t k = 0; status == HF_OK && (k == 0 || k < json_array_size(checkpoints)); k++) {
             const json_t *checkpoint = json_array_get(checkpoints, k);
-            const char *directory =
-                checkpoint != NULL ? hf_archived_directory(checkpoint) : restore_path_of(m, job);
+            const char *directory = checkpoint != NULL ? hf_archived_directory(checkpoint)
+                                                       : hf_import_restore_path(m, job);
             const char *object = hf_json_text(hf_import_planned(m, checkpoint, "entry"), "uri");
             status = is_written ? add_snapshot(m, directory, object, graph, daemon, loans, err)
                                 : add_planned_snapshot(m, checkpoint, directory, object, graph,
@@ -225,7 +225,8 @@ enum hf_status hf_import_check_lenders(const struct hf_import *m, const char *st
     const char *lender;
     json_t *unused;
 
-    if (hf_import_each_pointer(m->plan, refuse_restore_point, m->plan, err) != HF_OK)
+    if (hf_import_each_pointer(m->plan, refuse_restore_point, m->plan, err) != HF_OK ||
+        hf_import_submissions_write(m, store_id, true, err) != HF_OK)
         return err->status;
     const enum hf_status found = find_loans(m, store_id, false, loans, &why);
     json_object_foreach(loans, lender, unused)
@@ -253,6 +254,8 @@ enum hf_status hf_import_note_loans(const struct hf_import *m, const char *store
     const enum hf_status noted = hf_pending_notes_write(m->places, loans, &why);
     if (status == HF_OK)
         status = hf_import_each_pointer(m->plan, refuse_restore_point, m->plan, err);
+    if (status == HF_OK && noted == HF_OK)
+        status = hf_import_submissions_write(m, store_id, false, err);
     if (status != HF_OK || noted == HF_OK)
         return status;
     *out_pending = json_incref(loans);

@@ -39,7 +39,8 @@ static enum hf_status check_newest(const struct hf_deletion_request *request, ui
                         "restorable one, and its job may "
                         "still need it; name the job's HA service with %s--kubernetes or "
                         "--zookeeper, or use --ended if the job has ended",
-                        request->id, request->names_daemon ? "" : "--endpoint, ");
+                        request->id,
+                        request->names_daemon ? "--endpoint (another daemon), " : "--endpoint, ");
 }
 
 /* The daemon keeps the directory of a job's checkpoint objects only in failsafe mode. */

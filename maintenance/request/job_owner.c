@@ -163,6 +163,8 @@ void hf_daemon_registrations_visit(const struct hf_daemon_api *api, const json_t
         const char *directory = hf_json_text(cluster, "checkpoint_dir");
         if (directory[0] != '\0')
             visit(arg, directory, job != NULL && has_had_job(api, cluster, job));
+        if (job == NULL && hf_json_text(cluster, "storage_dir")[0] != '\0')
+            visit(arg, hf_json_text(cluster, "storage_dir"), false);
     }
 }
 

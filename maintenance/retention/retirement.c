@@ -398,16 +398,8 @@ static enum hf_status on_ha_file(void *arg, const struct hf_gc_entry *entry)
         return HF_OK;
     if (is_object && entry->modified_ms > *ms)
         *ms = entry->modified_ms;
-    const enum hf_submission_record record =
-        hf_submission_record_of(HF_BYTES_OF_STRING(entry->path), &l->retirement->stores);
-    if (record == HF_FOREIGN_RECORD)
-        keep_job(l->retirement, l->set->job,
-                 "the job was last started on another daemon, or before a restore of the metadata "
-                 "store. If "
-                 "it has ended there, remove its submission record with `holdfast gc run "
-                 "--ha-folder DIR "
-                 "--holdfast --ended-cluster ID`");
-    if (!is_object && record == HF_NO_RECORD)
+    if (!is_object && hf_submission_record_of(HF_BYTES_OF_STRING(entry->path),
+                                              &l->retirement->stores) == HF_NO_RECORD)
         json_object_set_new_nocheck(l->jars, entry->path,
                                     json_integer((json_int_t)entry->modified_ms));
     hf_file_set_add(l->sets, l->set, entry);
@@ -547,6 +539,57 @@ static bool locate_ha(const struct hf_retirement *r, char out_home[HF_GC_FILES_P
     return true;
 }
 
+struct record_listing {
+    struct hf_retirement *retirement;
+    const char *home;
+    /* "": the cluster has no record of another store. */
+    char why[HF_ERROR_TEXT_MAX];
+};
+
+static enum hf_status on_blob(void *arg, const struct hf_gc_entry *entry)
+{
+    struct record_listing *l = arg;
+    struct hf_retirement *r = l->retirement;
+    const struct hf_bytes name = HF_BYTES_OF_STRING(hf_location_name(entry->path));
+    char job[HF_GC_JOB_SIZE + 1];
+
+    if (strncmp(entry->path, "job_", 4) != 0 ||
+        hf_submission_record_of(name, &r->stores) != HF_FOREIGN_RECORD)
+        return HF_OK;
+    snprintf(job, sizeof job, "%s", entry->path + 4);
+    snprintf(l->why, sizeof l->why,
+             "the job was started on another daemon, imported there, or has not run since a "
+             "restore of the store. If it has "
+             "ended there, undo this deletion, run `holdfast gc run --ha-folder %.150s --holdfast "
+             "--ended-cluster %.60s --min-age 1m`, "
+             "and repeat the deletion with --unclaimed",
+             l->home, hf_location_name(r->cluster));
+    keep_job(r, job, l->why);
+    return HF_OK;
+}
+
+/* A job of another store may use the JARs of any application in the cluster's directory. */
+static void keep_foreign_jobs(struct record_listing *l, const char *cluster)
+{
+    char uri[HF_GC_FILES_PATH_MAX];
+    char path[HF_GC_FILES_PATH_MAX];
+    struct hf_gc_files *files;
+    struct hf_error why = {0};
+    const char *job;
+    json_t *value;
+
+    enum hf_status status = hf_gc_path_in(uri, &why, cluster, "blob");
+    if (status == HF_OK)
+        status = hf_files_by_uri_find(l->retirement->storages, uri, &files, path, &why);
+    if (status == HF_OK)
+        status = files->ops->list(files, path, true, on_blob, l, &why);
+    if (status == HF_OK || status == HF_NOT_FOUND)
+        return;
+    snprintf(l->why, sizeof l->why, "not checked: whether another daemon has the job: %.400s",
+             why.text);
+    json_object_foreach(l->retirement->jobs, job, value) keep_job(l->retirement, job, l->why);
+}
+
 static void plan_ha(struct hf_retirement *r, struct hf_file_sets *sets)
 {
     const char *id = strchr(r->cluster, '/');
@@ -558,6 +601,8 @@ static void plan_ha(struct hf_retirement *r, struct hf_file_sets *sets)
 
     if (!locate_ha(r, home, cluster) || !check_cluster_directory(r, cluster, home, sets))
         return;
+    struct record_listing records = {.retirement = r, .home = home};
+    keep_foreign_jobs(&records, cluster);
     json_object_foreach(r->jobs, key, value)
     {
         uint64_t object_ms = 0;
@@ -568,8 +613,11 @@ static void plan_ha(struct hf_retirement *r, struct hf_file_sets *sets)
     }
     json_object_foreach(r->jars, key, value)
     {
+        const size_t first = sets->count;
         if (json_object_get(r->jobs, json_string_value(value)) == NULL)
             plan_ha_directory(r, json_string_value(value), key, home, 0, sets);
+        if (sets->count > first && records.why[0] != '\0')
+            hf_file_set_keep(sets->at[first], HF_CONFLICT, "%s", records.why);
     }
 }
 
@@ -728,6 +776,23 @@ static enum hf_status take_survey(struct surveying *s, const struct hf_survey *s
     return hf_borrower_notes_write(survey->loans, survey->files, survey->uri, survey->path, err);
 }
 
+/* The cluster's HA files may be on another storage than its checkpoints. */
+static enum hf_status each_registration(void *arg, const char *job, hf_registration_visit visit,
+                                        void *visit_arg, struct hf_error *err)
+{
+    const struct hf_retirement *r = arg;
+    char home[HF_GC_FILES_PATH_MAX];
+    char cluster[HF_GC_FILES_PATH_MAX];
+    struct hf_gc_entry entry;
+
+    if (job == NULL && locate_ha(r, home, cluster) &&
+        hf_files_by_uri_look(r->storages, cluster, &entry, NULL) != HF_INVALID)
+        visit(visit_arg, cluster, true);
+    return r->registrations.each != NULL
+               ? r->registrations.each(r->registrations.arg, job, visit, visit_arg, err)
+               : HF_OK;
+}
+
 /* One survey covers all jobs in a checkpoint directory, because a job can use the files of its predecessors. */
 static enum hf_status plan_checkpoints(struct hf_retirement *r, const char *home, json_t *uris,
                                        const struct hf_roots *roots, struct hf_file_sets *sets,
@@ -736,13 +801,15 @@ static enum hf_status plan_checkpoints(struct hf_retirement *r, const char *home
     hf_auto_free struct hf_survey_known_job *known =
         hf_calloc(json_object_size(r->jobs) + 1, sizeof *known);
     struct surveying s = {r, home};
+    char ha_directory[HF_GC_FILES_PATH_MAX];
+    const bool has_ha = locate_ha(r, (char[HF_GC_FILES_PATH_MAX]){0}, ha_directory);
     struct hf_survey_options options = {.uri = home,
                                         .storages = r->storages,
                                         .roots = roots,
                                         .loader = hf_retirement_roots(r),
                                         .is_unclaimed = r->is_unclaimed,
                                         .known = known,
-                                        .registrations = r->registrations,
+                                        .registrations = {each_registration, r},
                                         .cache = r->cache,
                                         .has_min_age = true,
                                         .is_for_deletion = r->is_deleted,
@@ -758,8 +825,12 @@ static enum hf_status plan_checkpoints(struct hf_retirement *r, const char *home
         return hf_error_set(err, HF_NO_MEMORY, "out of memory");
     json_object_foreach(r->jobs, key, entry)
     {
-        known[options.known_count++] = (struct hf_survey_known_job){
-            .job = key, .cluster = r->cluster, .name = "", .has_ended = true};
+        known[options.known_count++] =
+            (struct hf_survey_known_job){.job = key,
+                                         .cluster = r->cluster,
+                                         .name = "",
+                                         .ha_directory = has_ha ? ha_directory : NULL,
+                                         .has_ended = true};
     }
     const enum hf_status surveyed = hf_survey_run(&options, &survey, &why);
     enum hf_status status = surveyed == HF_OK ? take_survey(&s, survey, sets, found, err) : HF_OK;

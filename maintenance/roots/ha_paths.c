@@ -133,18 +133,30 @@ static void explain_directory(struct hf_stored_roots *stored, const char *ha_fil
         (void)!hf_gc_refs_add(&stored->explained, HF_BYTES_OF_STRING(resolved));
 }
 
+void hf_stored_roots_locate(struct hf_stored_roots *stored, const char *directory)
+{
+    char jars[HF_GC_FILES_PATH_MAX];
+
+    snprintf(jars, sizeof jars, "%s/blob/job_%032d", directory, 0);
+    explain_directory(stored, jars);
+}
+
 /* Clusters of different HA services often have the same ID, such as "default". */
-static bool is_cluster_explained(const struct hf_stored_roots *stored, const char *kind,
-                                 const struct hf_ha_path *ha)
+static bool is_in_own_directory(const struct hf_stored_roots *stored, const struct hf_ha_path *ha)
 {
     char resolved[HF_GC_FILES_PATH_MAX];
 
-    return is_explained(stored, kind, ha->cluster, "") &&
-           (!is_explained(stored, "located", ha->cluster, "") ||
-            hf_gc_refs_has(&stored->explained, ha->directory) ||
-            HF_MUTANT(stored_trusts_cluster_id) ||
-            (resolve_directory(ha, resolved) &&
-             hf_gc_refs_has(&stored->explained, HF_BYTES_OF_STRING(resolved))));
+    return !is_explained(stored, "located", ha->cluster, "") ||
+           hf_gc_refs_has(&stored->explained, ha->directory) ||
+           HF_MUTANT(stored_trusts_cluster_id) ||
+           (resolve_directory(ha, resolved) &&
+            hf_gc_refs_has(&stored->explained, HF_BYTES_OF_STRING(resolved)));
+}
+
+static bool is_cluster_explained(const struct hf_stored_roots *stored, const char *kind,
+                                 const struct hf_ha_path *ha)
+{
+    return is_explained(stored, kind, ha->cluster, "") && is_in_own_directory(stored, ha);
 }
 
 static const char *writer_of(const char *object, char out[HF_HA_NAME_SIZE])
@@ -275,7 +287,8 @@ static bool is_job_explained(const struct hf_stored_roots *stored, const struct 
     const uint64_t ended_ms = (uint64_t)json_integer_value(end);
 
     return (hf_ha_path_is_of_listed_job(stored, ha) && !may_be_of_later_run(stored, ha)) ||
-           (end != NULL && (ended_ms == 0 || ha->written_ms <= ended_ms));
+           (end != NULL && (ended_ms == 0 || ha->written_ms <= ended_ms) &&
+            is_in_own_directory(stored, ha));
 }
 
 /* The plugin replaces the record when it starts a job. With Flink's own HA, the record is a leftover. */

@@ -132,7 +132,8 @@ typedef void (*hf_registration_visit)(void *arg, const char *directory, bool is_
 /* The checkpoint directories that clusters have registered with the daemon. */
 struct hf_registrations {
     /* With a job ID, the directories of the clusters that have had that job are to be read on any
-     * storage. With NULL, the configured storage roots are, and are visited too. May be NULL. */
+     * storage. With NULL, the configured storage roots are. They are visited too, and so is
+     * high-availability.storageDir of each cluster. May be NULL. */
     enum hf_status (*each)(void *arg, const char *job, hf_registration_visit visit, void *visit_arg,
                            struct hf_error *err);
     void *arg;

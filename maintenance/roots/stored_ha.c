@@ -7,6 +7,7 @@
 #include "base/uri.h"
 #include "gc/formats/ha_files.h"
 #include "maintenance/roots/root_reader.h"
+#include "maintenance/roots/submission_content.h"
 #include "maintenance/storage/concurrent.h"
 #include "maintenance/storage/confinement.h"
 #include "maintenance/storage/denial.h"

@@ -51,6 +51,8 @@ void hf_stored_roots_explain(struct hf_stored_roots *stored, const struct hf_roo
  * `ended_ms` are of a later run with the same IDs on another service. 0: the time is unknown. */
 void hf_stored_roots_explain_end(struct hf_stored_roots *stored, const char *cluster,
                                  const char *job, uint64_t ended_ms);
+/* Names the directory of such a cluster in high-availability.storageDir. Its ends then explain no files elsewhere. */
+void hf_stored_roots_locate(struct hf_stored_roots *stored, const char *directory);
 
 /* ---------------------------------------------------------------------------- reading */
 

@@ -159,6 +159,8 @@ static void explain_ends(struct hf_stored_roots *stored, const struct hf_survey_
     for (size_t i = 0; i < options->known_count; i++) {
         const struct hf_survey_known_job *job = &options->known[i];
         snprintf(key, sizeof key, "%s/%s", job->job, job->cluster);
+        if (job->ha_directory != NULL)
+            hf_stored_roots_locate(stored, job->ha_directory);
         if (job->has_ended)
             hf_stored_roots_explain_end(stored, job->cluster, job->job,
                                         (uint64_t)json_integer_value(json_object_get(ends, key)));

@@ -238,6 +238,8 @@ struct hf_survey_known_job {
     const char *status;
     const char *directory;
     uint64_t ended_ms;
+    /* The cluster's directory in high-availability.storageDir. NULL: unknown. */
+    const char *ha_directory;
     bool has_ended;
     bool is_ending;
     /* Its YARN application has ended, and has left HA metadata. */

@@ -434,6 +434,7 @@ class JobsFromMirrors(MirrorScenario):
 
     def test_the_daemon_deletes_no_restore_point_with_reused_roots_of_another_ha_service(self):
         """The daemon reuses what it has read there for a few seconds, so the clock does not advance that far. The HA files are outside the search."""
+        registered = self.storage.ha_directory
         self.enterContext(mock.patch.object(self.storage, "ha_directory", f"{self.sandbox.work}/elsewhere/ha"))
         for service, ends in itertools.product(("kubernetes", "zookeeper"), (False, True)):
             sources = {"kubernetes": {"orphans.kubernetes": "true", "orphans.kubernetes.kubeconfig": self.sandbox.kubeconfig},
@@ -441,7 +442,8 @@ class JobsFromMirrors(MirrorScenario):
             self.sandbox.reset({"mirror.target": self.to, "mirror.clusters": "default/blue", "mirror.keep": "1", "orphans.interval": "1d",
                                 "orphans.watch": "false", **sources})
             self.store_job(store := getattr(self, service), "other", FIXED_ID, self.checkpoint(f"{self.cp2}/{FIXED_ID}", 1))
-            job = PluginJob(self, "blue", JOB_A, self.cp1)
+            with mock.patch.object(self.storage, "ha_directory", registered):
+                job = PluginJob(self, "blue", JOB_A, self.cp1)
             for number in 1, 2, 3, 4:
                 if number == 3:
                     store.add("green", JOB_B, GRAPH, flink_format.job_graph("green", claims=self.uri(claimed := self.points()[-1])), "0123456789ab")

@@ -1,13 +1,16 @@
 """The plugin's submission record shows a job's daemon and its restore path, whatever the times of its files are."""
+import glob
 import itertools
 import json
 import re
 import uuid
+from unittest import mock
 
 from tests.deletion.clock import DAY
 from tests.deletion.scenario import JOB_A, JOB_B, PluginJob
 from tests.deletion.test_retention import JOB_C, MONTH
 from tests.deletion.test_waiting_jobs import SecondDaemon
+from tests.lib import recovery_files
 
 OTHER_STORE = "5" * 32
 
@@ -142,3 +145,66 @@ class SubmissionRecords(SecondDaemon):
         self.retain(*MONTH, "--holdfast", "--unclaimed", "--yes")
         self.assertEqual(self.holdfast("checkpoints", "delete", self.uri(checkpoint), "--ended", "--unclaimed", "--holdfast", "--yes").code, 5)
         self.assert_intact(checkpoint)
+
+    def test_the_search_covers_the_registered_storage_directory(self):
+        self.enterContext(mock.patch.object(self.storage, "ha_directory", f"{self.sandbox.work}/elsewhere/deep/ha"))
+        checkpoint, _ = self.cancelled_job()
+        self.record("blue", JOB_B, checkpoint)
+        self.clock.advance(wall=40 * DAY)
+        self.holdfast("gc", "run", "--folder", self.cp1, *MONTH, "--holdfast", "--yes")
+        self.assert_intact(checkpoint)
+        self.assertEqual(self.holdfast("checkpoints", "delete", checkpoint, "--holdfast", "--yes").code, 5)
+        self.holdfast("clusters", "delete", "blue", "--with-files", "--yes")
+        self.assert_intact(checkpoint)
+
+    def test_a_retirement_keeps_the_jars_of_an_application_for_a_moved_job(self):
+        job = PluginJob(self, "blue", JOB_A, self.cp1)
+        job.session.call("PUT", f"/applications/{JOB_C}", recovery_files.application(JOB_C, b"a jar"))
+        jar = self.jar("blue", f"application_{JOB_C}")
+        job.suspend()
+        self.record("blue", JOB_B)
+        self.holdfast("clusters", "delete", "blue", "--with-files", "--yes")
+        self.assert_exist(jar)
+
+    def test_an_import_to_another_daemon_keeps_the_jars_that_it_shares_with_the_source(self):
+        for storage, is_undone in itertools.product(({}, {"in_bucket": True}), (False, True)):
+            self.sandbox.reset({}, **storage)
+            jar = f"{self.storage.ha_directory}/blue/blob/job_{JOB_A}/{recovery_files.blob_name(b'a jar')}"
+            self.storage.write(jar, b"a jar")
+            job = PluginJob(self, "blue", JOB_A, self.cp1, submit=False)
+            job.session.call("PUT", f"/graphs/{JOB_A}", recovery_files.graph(JOB_A, [b"a jar"]))
+            self.record("blue", JOB_A, store=self.own_store())
+            job.suspend()
+            archive, source = f"{self.sandbox.work}/export", self.daemon.settings["store"]
+            self.prepare("export", archive, "--from", "holdfast", "--cluster-id", "blue")
+            self.sandbox.restart_daemon({"store": f"file://{self.sandbox.work}/second-store"})
+            command = "import", archive, "--to", "holdfast", "--cluster-id", "blue", "--yes"
+            note = self.undo_id(self.prepare(*command))
+            self.prepare(*command)
+            if is_undone:
+                self.prepare("undo", note, "--yes")
+            self.assertEqual(len(glob.glob(jar.rsplit("/", 1)[0] + "/blob_holdfast-*")), 2 - is_undone)
+            self.sandbox.restart_daemon({"store": source})
+            self.prepare("clusters", "delete", "blue", "--with-files", "--yes")
+            (self.assert_deleted if is_undone else self.assert_exist)(jar)
+
+    def test_a_retirement_keeps_a_checkpoint_that_a_job_with_its_ids_has_in_another_storage_directory(self):
+        for is_imported in True, False:
+            self.sandbox.reset({})
+            self.jar("blue", f"job_{JOB_A}")
+            job = PluginJob(self, "blue", JOB_A, self.cp1)
+            checkpoint, other = self.commit(job), f"{self.storage.root}/ha2"
+            self.record("blue", JOB_A, store=self.own_store())
+            job.suspend()
+            if is_imported:
+                archive, source = f"{self.sandbox.work}/export", self.daemon.settings["store"]
+                self.prepare("export", archive, "--from", "holdfast", "--cluster-id", "blue")
+                self.sandbox.restart_daemon({"store": f"file://{self.sandbox.work}/second-store"})
+                self.prepare("import", archive, "--to", "holdfast", "--cluster-id", "blue", "--storage-dir", self.uri(other), "--yes")
+                self.assertEqual([self.own_store() in each for each in glob.glob(f"{other}/blue/blob/*/blob_holdfast-*")], [True])
+                self.sandbox.restart_daemon({"store": source})
+            else:
+                with mock.patch.object(self.storage, "ha_directory", other):
+                    self.object_file(JOB_A, "ba9876543210-1", checkpoint)
+            self.holdfast("clusters", "delete", "blue", "--with-files", "--yes")
+            self.assert_intact(checkpoint)
