@@ -25,8 +25,8 @@ class Recheck(TrashScenario):
         self.check(result.code == 5 and "2 file(s) of the plan were kept" in result.output and "green" in result.output, "the kept files were not reported")
 
     def test_a_long_run_keeps_the_jars_of_a_job_that_appears_on_kubernetes_ha(self):
-        self.store_job(self.kubernetes, "orders", JOB_A, self.checkpoint(f"{self.cp1}/{JOB_A}", 1))
         jars = [self.jar("orders", f"job_{job}") for job in (JOB_B, FIXED_ID)]
+        self.store_job(self.kubernetes, "orders", JOB_A, self.checkpoint(f"{self.cp1}/{JOB_A}", 1))
         self.clock.advance(wall=2 * DAY)
 
         def submit():

@@ -43,8 +43,8 @@ class StorageDirectory(Scenario):
         self.assert_exist(jar)
 
     def test_jar_of_a_job_on_kubernetes_ha(self):
-        self.store_job(self.kubernetes, "orders", JOB_A, self.checkpoint(f"{self.cp1}/{JOB_A}", 1))
         needed, garbage = self.jar("orders", f"job_{JOB_A}"), self.jar("orders", f"job_{JOB_B}")
+        self.store_job(self.kubernetes, "orders", JOB_A, self.checkpoint(f"{self.cp1}/{JOB_A}", 1))
         self.sweep("--kubernetes", "-A", "--apply")
         self.assert_exist(needed)
         self.assert_deleted(garbage)
