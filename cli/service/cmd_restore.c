@@ -48,7 +48,9 @@ static int print_restored(struct hf_cli *cli, const struct hf_config *to,
     hf_cli_print(cli->out,
                  "The store lacks all later changes: newer checkpoints, new jobs and job results.\n"
                  "A JobManager that connects restarts the listed jobs. Review the jobs first, as\n"
-                 "described in docs/guides/back-up-and-restore.md.\n");
+                 "described in docs/guides/back-up-and-restore.md.\n"
+                 "If the original daemon still runs, its cleanups cannot see this store's jobs\n"
+                 "until a JobManager has started them here.\n");
     return 0;
 }
 

@@ -31,6 +31,7 @@ final class SubmissionRecords {
     private static final Logger LOG = LoggerFactory.getLogger(SubmissionRecords.class);
     /** Followed by STORE-HASH-RANDOM. Releases without these records treat the file as a JAR. */
     private static final String PREFIX = "blob_holdfast-";
+    private static final String IMPORT_SUFFIX = "-00000000";
     private static final Duration SUBMISSION_WAIT = Duration.ofSeconds(2);
     private static final Duration RETRY_PAUSE_MAX = Duration.ofSeconds(60);
     private static final int THREADS = 4;
@@ -143,14 +144,19 @@ final class SubmissionRecords {
                     .findFirst()
                     .orElse(null);
             if (name == null) {
-                name = String.format("%s%08x", prefix, ThreadLocalRandom.current().nextInt());
+                name = String.format("%s%08x", prefix, ThreadLocalRandom.current().nextInt() | 1);
                 create(files, new Path(directory, name));
             }
             for (FileStatus each : earlier) {
-                if (each.getPath().getName().startsWith(PREFIX) && !each.getPath().getName().equals(name) && isCurrent()) {
+                if (isReplaced(each.getPath().getName()) && !each.getPath().getName().equals(name) && isCurrent()) {
                     files.delete(each.getPath(), false);
                 }
             }
+        }
+
+        /** The target of an import keeps its record until it has run the job or the import is undone. */
+        private boolean isReplaced(String name) {
+            return name.startsWith(PREFIX) && (!name.endsWith(IMPORT_SUFFIX) || name.startsWith(PREFIX + storeId));
         }
 
         private void create(FileSystem files, Path file) throws IOException {

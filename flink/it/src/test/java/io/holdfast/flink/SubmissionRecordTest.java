@@ -90,6 +90,21 @@ class SubmissionRecordTest extends Leading {
     }
 
     @Test
+    void record_of_an_import_is_replaced_only_by_its_target() throws Exception {
+        String target = "5".repeat(32);
+        Path imported = Files.createDirectories(directory()).resolve("blob_holdfast-" + target + "-12345678-00000000");
+        Path earlier = Files.createFile(directory().resolve("blob_holdfast-" + target + "-12345678-00000001"));
+        Files.createFile(imported);
+        submit("/savepoint");
+        Await.until("the replacement", () -> !Files.exists(earlier));
+        assertTrue(Files.exists(imported));
+        daemon.storeId = target;
+        leadAgain();
+        graphs().getAndLock(NAME).retrieveState();
+        awaitRecord("/savepoint");
+    }
+
+    @Test
     void failed_write_does_not_fail_the_submission_and_is_repeated() throws Exception {
         Files.createDirectories(directory().getParent());
         Files.createFile(directory());
