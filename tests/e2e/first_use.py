@@ -137,6 +137,8 @@ class Site:
             self.flink.cancel(cancelled.cluster, cancelled.id)
             self.wait_for_cleanup(cancelled)
             self.flink.call("stop", stopped.cluster)
+        records = [(path.parents[2].name, path.parent.name) for path in (self.root / "ha").glob("*/blob/*/blob_holdfast-*")]
+        require(records == [("orders", f"job_{job.id}") for job in STOPPED if job.cluster == "orders"], f"the submission records are {records}")
 
     def recover_stopped_jobs(self) -> None:
         for job in STOPPED:

@@ -150,6 +150,9 @@ class Protocol(unittest.TestCase):
         [reopened] = repeat_opening()
         self.assertGreater(reopened, jm.opened["opened_ms"])
 
+    def test_a_new_session_learns_the_id_of_the_store(self):
+        self.assertEqual(self.leader().opened["store_id"], self.expect(self.daemon.call("GET", "/v1/status"), 200)["store_id"])
+
     def test_a_body_that_is_not_needed_costs_no_connection(self):
         jm = self.leader()
         connection = self.daemon.connect(BOUND_S)
