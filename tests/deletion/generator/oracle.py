@@ -78,7 +78,7 @@ class Snapshot:
 
         def jars(cluster: str, job_id: str) -> list[str]:
             blobs = f"{world.storage.ha_directory}/{cluster}/blob/"
-            return [path for path in files if path.startswith((f"{blobs}job_{job_id}/", f"{blobs}application_")) and "/blob_holdfast-" not in path]
+            return [path for path in files if path.startswith((f"{blobs}job_{job_id}/", f"{blobs}application_"))]
 
         for store, name, job_id, job in self.jobs:
             if (store, name) in world.abandoned:
