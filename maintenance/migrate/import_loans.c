@@ -254,8 +254,10 @@ enum hf_status hf_import_note_loans(const struct hf_import *m, const char *store
     const enum hf_status noted = hf_pending_notes_write(m->places, loans, &why);
     if (status == HF_OK)
         status = hf_import_each_pointer(m->plan, refuse_restore_point, m->plan, err);
-    if (status == HF_OK && noted == HF_OK)
-        status = hf_import_submissions_write(m, store_id, false, err);
+    struct hf_error unrecorded = {0};
+    const enum hf_status recorded = hf_import_submissions_write(m, store_id, false, &unrecorded);
+    if (status == HF_OK && noted == HF_OK && recorded != HF_OK)
+        return hf_error_set(err, recorded, "%s", unrecorded.text);
     if (status != HF_OK || noted == HF_OK)
         return status;
     *out_pending = json_incref(loans);

@@ -102,7 +102,14 @@ static enum hf_status create(const struct hf_import *m, const struct record *rec
 enum hf_status hf_import_submissions_write(const struct hf_import *m, const char *store_id,
                                            bool dry_run, struct hf_error *err)
 {
-    return needs_records(m) ? each_record(m, store_id, dry_run ? predict : create, err) : HF_OK;
+    if (m->target != HF_HA_HOLDFAST || !needs_records(m))
+        return HF_OK;
+    if (store_id[0] == '\0')
+        return hf_error_set(
+            err, HF_CONFLICT,
+            "a submission record needs the ID of the target's store, but GET /v1/status "
+            "has failed. Use a token with the role admin");
+    return each_record(m, store_id, dry_run ? predict : create, err);
 }
 
 /* No roots are given, because the source needs the directory of its JARs, but not this file in it. Most imports write no

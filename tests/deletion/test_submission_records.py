@@ -208,3 +208,16 @@ class SubmissionRecords(SecondDaemon):
                     self.object_file(JOB_A, "ba9876543210-1", checkpoint)
             self.holdfast("clusters", "delete", "blue", "--with-files", "--yes")
             self.assert_intact(checkpoint)
+
+    def test_an_import_writes_its_record_although_a_note_is_missing(self):
+        jar = f"{self.storage.ha_directory}/blue/blob/job_{JOB_A}/{recovery_files.blob_name(b'a jar')}"
+        self.storage.write(jar, b"a jar")
+        job = PluginJob(self, "blue", JOB_A, self.cp1)
+        job.complete(1)
+        job.suspend()
+        archive = f"{self.sandbox.work}/export"
+        self.prepare("export", archive, "--from", "holdfast", "--cluster-id", "blue")
+        self.sandbox.restart_daemon({"store": f"file://{self.sandbox.work}/second-store"})
+        self.storage.write(f"{self.cp1}/.holdfast/borrowers", b"not a directory")
+        self.prepare("import", archive, "--to", "holdfast", "--cluster-id", "blue", "--allow-missing-notes", "--yes")
+        self.assertEqual(len(glob.glob(jar.rsplit("/", 1)[0] + f"/blob_holdfast-{self.own_store()}-*")), 1)
