@@ -124,6 +124,7 @@ class Sandbox:
         """As restart_daemon(), but a daemon without a retention first records its use, so that a jump of the clock is no outage."""
         if "usage.interval" not in self.daemon.settings:
             self.daemon.run_timers(61)
+            self.daemon.get("/v1/roots")  # responds after all earlier writes are durable
         self.restart_daemon(changed_settings)
 
     def quorum(self, door: bool) -> str:
