@@ -31,7 +31,7 @@ final class SubmissionRecords {
     private static final Logger LOG = LoggerFactory.getLogger(SubmissionRecords.class);
     /** Followed by STORE-HASH-RANDOM. Releases without these records treat the file as a JAR. */
     private static final String PREFIX = "blob_holdfast-";
-    private static final String IMPORT_SUFFIX = "-00000000";
+    private static final String LASTING_SUFFIX = "-00000000";
     private static final Duration SUBMISSION_WAIT = Duration.ofSeconds(2);
     private static final Duration RETRY_PAUSE_MAX = Duration.ofSeconds(60);
     private static final int THREADS = 4;
@@ -107,8 +107,9 @@ final class SubmissionRecords {
             this.content = content;
             this.mayExist = mayExist;
             this.prefix = String.format("%s%s-%08x-", PREFIX, storeId, Arrays.hashCode(content));
-            this.directory = new Path(
-                    HighAvailabilityServicesUtils.getClusterHighAvailableStoragePath(cluster.configuration), "blob/job_" + job);
+            // As in Flink's BlobUtils, the percent-encoded URI is used as a literal path.
+            String base = HighAvailabilityServicesUtils.getClusterHighAvailableStoragePath(cluster.configuration).toUri().toString();
+            this.directory = new Path(base + "/blob/job_" + job);
         }
 
         private boolean isCurrent() {
@@ -154,9 +155,9 @@ final class SubmissionRecords {
             }
         }
 
-        /** The target of an import keeps its record until it has run the job or the import is undone. */
+        /** A restored store, or the target of an import, keeps its record until it has run the job. */
         private boolean isReplaced(String name) {
-            return name.startsWith(PREFIX) && (!name.endsWith(IMPORT_SUFFIX) || name.startsWith(PREFIX + storeId));
+            return name.startsWith(PREFIX) && (!name.endsWith(LASTING_SUFFIX) || name.startsWith(PREFIX + storeId));
         }
 
         private void create(FileSystem files, Path file) throws IOException {

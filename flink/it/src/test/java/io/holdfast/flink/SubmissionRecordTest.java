@@ -4,6 +4,8 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import org.apache.flink.configuration.Configuration;
+import org.apache.flink.configuration.HighAvailabilityOptions;
 import org.apache.flink.runtime.jobgraph.JobGraph;
 import org.apache.flink.runtime.jobgraph.SavepointRestoreSettings;
 import org.junit.jupiter.api.Test;
@@ -19,8 +21,16 @@ import java.util.List;
 class SubmissionRecordTest extends Leading {
     private static final String NAME = JOB.toHexString();
 
+    @Override
+    Configuration configuration() {
+        Configuration configuration = super.configuration();
+        configuration.setString(HighAvailabilityOptions.HA_STORAGE_PATH.key(), "file:" + storageDir + "/flink ha");
+        return configuration;
+    }
+
+    /** Flink percent-encodes this path. */
     private Path directory() {
-        return storageDir.resolve("test/blob/job_" + NAME);
+        return storageDir.resolve("flink%20ha/test/blob/job_" + NAME);
     }
 
     private List<String> names() {
