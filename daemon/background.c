@@ -3,6 +3,7 @@
 
 #include "daemon/daemon.h"
 #include "daemon/gc/collect_process.h"
+#include "daemon/gc/record_task.h"
 #include "daemon/limits.h"
 #include "daemon/mirror/mirror_task.h"
 #include "daemon/orphans/admission_task.h"
@@ -12,8 +13,9 @@
 #include "daemon/verify/check_task.h"
 
 const struct hf_task_kind *const hf_daemon_task_kinds[] = {
-    &hf_collect_kind, &hf_survey_kind,    &hf_verify_kind,  &hf_mirror_kind,
-    &hf_scan_kind,    &hf_admission_kind, &hf_recover_kind, NULL};
+    &hf_collect_kind, &hf_survey_kind, &hf_verify_kind,
+    &hf_mirror_kind,  &hf_scan_kind,   &hf_admission_kind,
+    &hf_recover_kind, &hf_record_kind, NULL};
 
 static bool runner_start(struct hf_daemon *d)
 {
@@ -42,8 +44,10 @@ static bool features_start(struct hf_daemon *d)
                                   &d->store.made_ms);
     d->checker = hf_checker_new(d->runner, &d->service, d->alerts, d->observer, d->scanner);
     d->searches = hf_searches_new(d->runner, &d->service);
-    return d->searches != NULL && d->scanner != NULL && d->admission_scans != NULL &&
-           d->collector != NULL && d->surveyor != NULL && d->checker != NULL;
+    d->recorder = hf_recorder_new(d->runner, &d->service, &d->store.made_ms);
+    return d->searches != NULL && d->recorder != NULL && d->scanner != NULL &&
+           d->admission_scans != NULL && d->collector != NULL && d->surveyor != NULL &&
+           d->checker != NULL;
 }
 
 enum hf_status hf_daemon_background_start(struct hf_daemon *d, struct hf_error *err)

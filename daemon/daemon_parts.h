@@ -18,6 +18,7 @@
 #include "daemon/candidate.h"
 #include "daemon/cpu_budget.h"
 #include "daemon/gc/collector.h"
+#include "daemon/gc/recorder.h"
 #include "daemon/gc/root_answers.h"
 #include "daemon/zookeeper_port.h"
 #include "daemon/monitor/observer.h"
@@ -53,6 +54,7 @@ struct hf_daemon {
     struct hf_runner *runner;
     struct hf_root_answers roots;
     struct hf_collector *collector;
+    struct hf_recorder *recorder;
     struct hf_surveyor *surveyor;
     struct hf_observer *observer;
     struct hf_checker *checker;

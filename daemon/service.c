@@ -232,7 +232,11 @@ static json_t *service_observed(struct hf_service *service, const char *cluster_
 
 static json_t *service_gc_status(struct hf_service *service, const char *clusters)
 {
-    return hf_collector_status(hf_daemon_of(service)->collector, clusters);
+    const struct hf_daemon *d = hf_daemon_of(service);
+    json_t *status = hf_collector_status(d->collector, clusters);
+
+    json_object_set_new(status, "records", hf_recorder_status(d->recorder, clusters));
+    return status;
 }
 
 static json_t *service_gc_jobs(struct hf_service *service, const char *clusters, const char *after,

@@ -215,6 +215,7 @@ bool hf_daemon_metrics(struct hf_service *service, struct hf_metrics_cursor *cur
         break;
     case COLLECTOR:
         hf_collector_metrics(d->collector, cursor->clusters, out);
+        hf_recorder_metrics(d->recorder, cursor->clusters, out);
         break;
     case SURVEYOR:
         hf_surveyor_metrics(d->surveyor, cursor->clusters, out);

@@ -2436,6 +2436,15 @@ paths:
                   failing: {type: integer}
                   not_planned: {type: integer}
                   requests_expected: {type: integer}
+                  records:
+                    type: object
+                    description: The submission records that the daemon checks and writes.
+                    required: [error, failing, pending, working]
+                    properties:
+                      working: {type: boolean, description: "The daemon is listing its jobs, or a check is due or running."}
+                      pending: {type: integer, description: Jobs whose record is not checked yet.}
+                      failing: {type: integer, description: Jobs whose record cannot be checked or written.}
+                      error: {type: string, nullable: true, description: The cause for one of the failing jobs.}
                   scoped: {type: boolean, description: Present if the client can access only some clusters. Only totals then covers the whole installation.}
                   now:
                     type: object

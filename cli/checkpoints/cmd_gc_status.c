@@ -42,6 +42,7 @@ static void show_head(struct hf_cli *cli, const json_t *status)
 {
     const json_t *now = json_object_get(status, "now");
     const json_t *totals = json_object_get(status, "totals");
+    const json_t *records = json_object_get(status, "records");
     char bytes[32];
 
     hf_cli_print(
@@ -56,6 +57,17 @@ static void show_head(struct hf_cli *cli, const json_t *status)
     if (hf_json_int(status, "requests_expected") > 0)
         hf_cli_print(cli->out, "about %lld storage request(s) per gc.interval\n",
                      (long long)hf_json_int(status, "requests_expected"));
+    if (strcmp(hf_cli_text(status, "policy", ""), "off") == 0 && records != NULL)
+        hf_cli_print(cli->out, "submission records are not checked, because gc.policy is off\n");
+    if (hf_json_int(records, "pending") > 0)
+        hf_cli_print(cli->out, "%lld submission record(s) still to check\n",
+                     (long long)hf_json_int(records, "pending"));
+    if (hf_json_int(records, "failing") > 0)
+        hf_cli_print(cli->out,
+                     "%lld submission record(s) cannot be checked or written, so cleanups that do "
+                     "not name this daemon may miss those jobs; %s\n",
+                     (long long)hf_json_int(records, "failing"),
+                     hf_cli_text(records, "error", "-"));
     if (json_is_object(now))
         hf_cli_print(cli->out, "in progress: %s of %s/%s %s, %lld of %lld file(s), %lld s\n",
                      hf_cli_text(now, "what", "-"), hf_cli_text(now, "namespace", "-"),

@@ -50,7 +50,8 @@ static int print_restored(struct hf_cli *cli, const struct hf_config *to,
                  "A JobManager that connects restarts the listed jobs. Review the jobs first, as\n"
                  "described in docs/guides/back-up-and-restore.md.\n"
                  "If the original daemon still runs, its cleanups cannot see this store's jobs\n"
-                 "until a JobManager has started them here.\n");
+                 "until a daemon on this store has written their submission records. `holdfast gc\n"
+                 "status` shows the records that are missing.\n");
     return 0;
 }
 

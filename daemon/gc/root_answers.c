@@ -4,6 +4,7 @@
 #include "base/memory.h"
 #include "daemon/gc/collect_facts.h"
 #include "daemon/gc/root_loader.h"
+#include "gc/formats/ha_files.h"
 #include "loop/background.h"
 
 struct answer {
@@ -67,6 +68,7 @@ static void registrations_write(struct hf_job *job)
     struct hf_wire *reply = &a->question->reply;
     struct hf_cluster_ref ref = {""};
     struct hf_cluster_info info;
+    char encoded[3 * sizeof info.storage_dir];
     const char *id = NULL;
 
     hf_wire_borrowed(&a->question->asked, &id);
@@ -81,6 +83,8 @@ static void registrations_write(struct hf_job *job)
                                id[0] != '\0' && hf_collect_has_had_job(a->ks, &ref, id));
         if (id[0] == '\0' && info.storage_dir[0] != '\0')
             registration_write(reply, info.storage_dir, false);
+        if (id[0] == '\0' && hf_ha_encoded_storage(info.storage_dir, encoded, sizeof encoded))
+            registration_write(reply, encoded, false);
     }
 }
 

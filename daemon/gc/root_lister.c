@@ -14,8 +14,8 @@
 #include "base/memory.h"
 #include "daemon/common/internal_txn.h"
 #include "daemon/gc/catalog_roots.h"
-#include "gc/formats/java_text.h"
 #include "loop/worker.h"
+#include "maintenance/sources/job_graph.h"
 #include "rpc/access.h"
 
 #include <stdio.h>
@@ -132,32 +132,6 @@ static void list_run(struct hf_job *job)
     cache_drop_unused(l);
 }
 
-/* Sets *out as in struct restore_path. False: no memory. Flink cannot start a job from bytes that
- * are not a Java object stream, so those have no restore path. */
-static bool restore_path_parse(struct hf_bytes graph, char **out)
-{
-    struct hf_java_stream *stream = NULL;
-    struct hf_error ignored;
-    struct hf_bytes uri = HF_BYTES_OF_STRING("");
-
-    *out = NULL;
-    if (hf_bytes_start_with(graph, HF_BYTES_OF_STRING("\xac\xed"))) {
-        enum hf_status status = hf_java_read(graph, &stream, &ignored);
-        if (status != HF_OK)
-            return status != HF_NO_MEMORY;
-        const struct hf_java *top = hf_java_count(stream) > 0 ? hf_java_at(stream, 0) : NULL;
-        const struct hf_java *path =
-            hf_java_child(hf_java_child(top, "savepointRestoreSettings"), "restorePath");
-        if (path != NULL && path->kind == HF_JAVA_STRING)
-            uri = path->text;
-    }
-    *out = hf_strndup(uri.data, uri.size);
-    if (*out != NULL)
-        hf_modified_utf8_decode(*out);
-    hf_java_stream_free(stream);
-    return *out != NULL;
-}
-
 static void parse_run(struct hf_job *job)
 {
     struct hf_root_lister *l = lister_of(job);
@@ -169,7 +143,7 @@ static void parse_run(struct hf_job *job)
     struct restore_path *cache = hf_grow(l->cache, l->cache_count, sizeof *cache);
     if (cache != NULL)
         l->cache = cache;
-    if (cache == NULL || !restore_path_parse(hf_buf_bytes(&l->read.data), &entry.uri)) {
+    if (cache == NULL || !hf_restore_path_of_graph(hf_buf_bytes(&l->read.data), &entry.uri)) {
         hf_roots_fail(&l->roots, HF_NO_MEMORY, "no memory for the restore path of a job graph");
         return;
     }

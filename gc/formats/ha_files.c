@@ -282,6 +282,14 @@ bool hf_ha_blob_directory(const char *storage, const char *cluster_id, char *out
     return quoted.failed == HF_OK && hf_bytes_text(hf_buf_bytes(&quoted), out, size);
 }
 
+bool hf_ha_encoded_storage(const char *storage, char *out, size_t size)
+{
+    if (storage[0] == '\0' || !hf_ha_blob_directory(storage, "", out, size))
+        return false;
+    *strrchr(out, '/') = '\0';
+    return strlen(out) != hf_path_size(storage, 0);
+}
+
 bool hf_ha_blob_directory_beside(const char *file, char *out, size_t size)
 {
     char directory[HF_GC_FILES_PATH_MAX];

@@ -71,7 +71,9 @@ HF_MUST_USE enum hf_status hf_completed_file_read(const struct hf_metadata_sourc
  * literally: with the storageDir "/flink ha", the JARs are in "/flink%20ha/<cluster-id>/blob".
  * False: the result is too long, or there is no memory. */
 bool hf_ha_blob_directory(const char *storage, const char *cluster_id, char *out, size_t size);
-/* The same from the path of a job graph's or a checkpoint's file in <storageDir>/<cluster-id>. */
+/* Writes the percent-encoded storageDir. False: it is `storage` itself, or as above. */
+bool hf_ha_encoded_storage(const char *storage, char *out, size_t size);
+/* As hf_ha_blob_directory, from the path of a job graph's or a checkpoint's file in <storageDir>/<cluster-id>. */
 bool hf_ha_blob_directory_beside(const char *file, char *out, size_t size);
 /* The subdirectory of one "job" or "application". Writes "" if hf_ha_blob_directory fails. */
 void hf_ha_jar_directory(const char *storage, const char *cluster_id, const char *kind,

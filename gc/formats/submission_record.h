@@ -1,4 +1,4 @@
-/* gc/formats/submission_record.h: the file that the plugin writes beside the JARs of each job, in place of
+/* gc/formats/submission_record.h: the file that the plugin or the daemon writes beside the JARs of each job, in place of
  * Flink's job graph. Its name has the ID of the metadata store that has the job, and its content has the
  * restore path (maintenance/roots/submission_content.h). docs/internals/storage-format.md describes both. */
 #ifndef HF_GC_FORMATS_SUBMISSION_RECORD_H

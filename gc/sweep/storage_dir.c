@@ -553,8 +553,8 @@ static enum hf_gc_reason judge_folder(const struct hf_storage_dir *dir, const st
     return HF_GC_FOLDER;
 }
 
-/* A job on the plugin 0.8.0 or older has no submission record. If its stopped cluster has moved to another daemon, only the
- * times of its JARs and checkpoint objects show that. */
+/* A job on the plugin 0.8.0 or older has no submission record if its daemon cannot write one. After a move to such a daemon,
+ * only the times of its JARs and checkpoint objects show that. */
 static bool may_be_of_later_service(const struct hf_storage_dir *dir, const struct place *place,
                                     uint64_t modified_ms)
 {

@@ -11,7 +11,7 @@
 HF_MUST_USE enum hf_status hf_import_submissions_write(const struct hf_import *m,
                                                        const char *store_id, bool dry_run,
                                                        struct hf_error *err);
-/* For an undo, after the imported HA metadata was deleted. Moves the records to the trash. */
+/* For an undo, after the imported HA metadata was deleted. Also removes the records that the daemon has written. */
 HF_MUST_USE enum hf_status hf_import_submissions_remove(const struct hf_import *m,
                                                         const char *store_id, struct hf_error *err);
 

@@ -1,6 +1,7 @@
 #include "maintenance/request/job_owner.h"
 
 #include "backends/common/json_buf.h"
+#include "gc/formats/ha_files.h"
 #include "maintenance/orphans/archive.h"
 #include "maintenance/sources/ha_roots.h"
 #include "maintenance/sources/job_graph.h"
@@ -161,10 +162,14 @@ void hf_daemon_registrations_visit(const struct hf_daemon_api *api, const json_t
     json_array_foreach(clusters, i, cluster)
     {
         const char *directory = hf_json_text(cluster, "checkpoint_dir");
+        const char *storage = hf_json_text(cluster, "storage_dir");
+        char encoded[HF_GC_FILES_PATH_MAX];
         if (directory[0] != '\0')
             visit(arg, directory, job != NULL && has_had_job(api, cluster, job));
-        if (job == NULL && hf_json_text(cluster, "storage_dir")[0] != '\0')
-            visit(arg, hf_json_text(cluster, "storage_dir"), false);
+        if (job == NULL && storage[0] != '\0')
+            visit(arg, storage, false);
+        if (job == NULL && hf_ha_encoded_storage(storage, encoded, sizeof encoded))
+            visit(arg, encoded, false);
     }
 }
 

@@ -8,7 +8,7 @@
  * explain the recent job graphs and checkpoint objects of unlisted jobs either.
  *
  * The plugin's submission record counts as a job graph. If it names a store that was not read, only a source that runs the
- * job explains it. Plugins up to 0.8.0 write no record, so a stopped cluster does not explain the JARs and objects from after
+ * job explains it. A job on an old plugin has no record if its daemon cannot write one, so a stopped cluster does not explain the JARs and objects from after
  * its last checkpoint: it may continue with its IDs on another daemon. */
 #ifndef HF_MAINTENANCE_ROOTS_HA_PATHS_H
 #define HF_MAINTENANCE_ROOTS_HA_PATHS_H

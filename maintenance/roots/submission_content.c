@@ -17,7 +17,7 @@ bool hf_submission_record_parse(struct hf_bytes content, char *out, size_t size)
 
 char *hf_submission_record_text(const char *restore_path)
 {
-    json_auto_t *record = json_pack("{s:i, s:s}", "format", 1, "restore_path", restore_path);
+    json_auto_t *record = json_pack("{s:i, s:s?}", "format", 1, "restore_path", restore_path);
 
     return json_dumps(record, JSON_COMPACT);
 }

@@ -12,7 +12,7 @@ enum { HF_SUBMISSION_RECORD_MAX = 64 * 1024 };
 /* Writes the restore path, or "" for a job without one. False: the content is incomplete, has a newer
  * format, or does not fit. */
 bool hf_submission_record_parse(struct hf_bytes content, char *out, size_t size);
-/* The content of a record. The caller frees it. NULL: no memory. */
+/* The content of a record. `restore_path` is NULL if it is unknown. The caller frees the result. NULL: no memory. */
 char *hf_submission_record_text(const char *restore_path);
 
 #endif

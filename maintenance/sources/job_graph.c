@@ -1,27 +1,56 @@
 #include "maintenance/sources/job_graph.h"
 
+#include "base/memory.h"
 #include "base/mutant.h"
 #include "gc/formats/java_text.h"
 
 #include <stdio.h>
 #include <string.h>
 
-/* Flink accepts a checkpoint's directory, with or without a final slash, or its _metadata. */
-static void set_directory(struct hf_job_start *start, struct hf_bytes path)
+struct hf_bytes hf_restore_directory(struct hf_bytes path)
 {
     static const char name[] = "/_metadata";
-    size_t size = path.size;
 
-    if (size >= sizeof name - 1 &&
-        memcmp(path.data + size - (sizeof name - 1), name, sizeof name - 1) == 0)
-        size -= sizeof name - 1;
-    while (size > 0 && path.data[size - 1] == '/')
-        size--;
-    if (size >= sizeof start->directory - sizeof name)
+    if (path.size >= sizeof name - 1 &&
+        memcmp(path.data + path.size - (sizeof name - 1), name, sizeof name - 1) == 0)
+        path.size -= sizeof name - 1;
+    while (path.size > 0 && path.data[path.size - 1] == '/')
+        path.size--;
+    return path;
+}
+
+static void set_directory(struct hf_job_start *start, struct hf_bytes path)
+{
+    path = hf_restore_directory(path);
+    if (path.size >= sizeof start->directory - sizeof "/_metadata")
         hf_error_set(&start->not_checked, HF_TOO_LARGE, "the path is too long");
     else
-        snprintf(start->directory, sizeof start->directory, "%.*s", (int)size,
+        snprintf(start->directory, sizeof start->directory, "%.*s", (int)path.size,
                  (const char *)path.data);
+}
+
+bool hf_restore_path_of_graph(struct hf_bytes graph, char **out)
+{
+    struct hf_java_stream *stream = NULL;
+    struct hf_error ignored;
+    struct hf_bytes uri = HF_BYTES_OF_STRING("");
+
+    *out = NULL;
+    if (hf_bytes_start_with(graph, HF_BYTES_OF_STRING("\xac\xed"))) {
+        enum hf_status status = hf_java_read(graph, &stream, &ignored);
+        if (status != HF_OK)
+            return status != HF_NO_MEMORY;
+        const struct hf_java *top = hf_java_count(stream) > 0 ? hf_java_at(stream, 0) : NULL;
+        const struct hf_java *path =
+            hf_java_child(hf_java_child(top, "savepointRestoreSettings"), "restorePath");
+        if (path != NULL && path->kind == HF_JAVA_STRING)
+            uri = path->text;
+    }
+    *out = hf_strndup(uri.data, uri.size);
+    if (*out != NULL)
+        hf_modified_utf8_decode(*out);
+    hf_java_stream_free(stream);
+    return *out != NULL;
 }
 
 void hf_job_start_of_graph(struct hf_bytes graph, struct hf_job_start *start)

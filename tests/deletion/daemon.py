@@ -180,7 +180,9 @@ class Daemon(HaStore):
     def _wait_until_idle(self) -> None:
         deadline, idle, pause = time.monotonic() + 120, 0, .003
         while idle < 3:  # a request can be served before the timers fire, or between two tasks
-            busy = self.get("/v1/gc").get("now") or self.settings.keys() & {"orphans.policy", "admission.policy"} and self.get("/v1/orphans")["looking"]
+            gc = self.get("/v1/gc")
+            busy = gc.get("now") or gc.get("records", {}).get("working")
+            busy = busy or self.settings.keys() & {"orphans.policy", "admission.policy"} and self.get("/v1/orphans")["looking"]
             busy = busy or "usage.interval" in self.settings and any(each["working"] for each in self.get("/v1/usage?limit=1")["directories"])
             busy = busy or "mirror.target" in self.settings and (self._has_running_worker() or any(each["copying"] for each in self.get("/v1/mirror/jobs")["jobs"]))
             idle = 0 if busy else idle + 1

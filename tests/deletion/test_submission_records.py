@@ -15,7 +15,7 @@ from tests.lib import recovery_files
 OTHER_STORE = "5" * 32
 
 
-class SubmissionRecords(SecondDaemon):
+class WithRecords(SecondDaemon):
     def record(self, cluster, job, restore_path="", store=OTHER_STORE, content=None):
         path = f"{self.storage.ha_directory}/{cluster}/blob/job_{job}/blob_holdfast-{store}-00000000-{uuid.uuid4().hex[:8]}"
         self.storage.write(path, json.dumps({"format": 1, "restore_path": restore_path and self.uri(restore_path)}).encode() if content is None else content)
@@ -28,6 +28,8 @@ class SubmissionRecords(SecondDaemon):
     def savepoints(self, days=40):
         return self.savepoint("savepoint-aaaaaa-0123456789ab", days=0), self.savepoint("savepoint-bbbbbb-0123456789ab", days=days)
 
+
+class SubmissionRecords(WithRecords):
     def test_a_record_keeps_only_its_restore_path_and_does_not_expire(self):
         for storage, has_jar in (({}, True), ({"in_bucket": True}, True), ({"in_hdfs": True}, False)):
             self.sandbox.reset({}, **storage)
@@ -155,6 +157,18 @@ class SubmissionRecords(SecondDaemon):
         self.assert_intact(checkpoint)
         self.assertEqual(self.holdfast("checkpoints", "delete", checkpoint, "--holdfast", "--yes").code, 5)
         self.holdfast("clusters", "delete", "blue", "--with-files", "--yes")
+        self.assert_intact(checkpoint)
+
+    def test_the_search_covers_the_percent_encoded_storage_directory(self):
+        with mock.patch.object(self.storage, "ha_directory", f"{self.sandbox.work}/elsewhere/deep/flink ha"):
+            checkpoint, _ = self.cancelled_job()
+        with mock.patch.object(self.storage, "ha_directory", f"{self.sandbox.work}/elsewhere/deep/flink%20ha"):
+            self.record("blue", JOB_B, checkpoint)
+        self.clock.advance(wall=40 * DAY)
+        self.holdfast("gc", "run", "--folder", self.cp1, *MONTH, "--holdfast", "--yes")
+        self.sandbox.reconfigure_daemon({"gc.policy": "clean", "usage.interval": "1min", "retention.directories": self.uri(self.cp1),
+                                         "retention.ha-services": "holdfast", "retention.older-than": "30d"})
+        self.daemon.run_timers(61)
         self.assert_intact(checkpoint)
 
     def test_a_retirement_keeps_the_jars_of_an_application_for_a_moved_job(self):

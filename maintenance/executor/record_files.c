@@ -1,0 +1,283 @@
+#include "maintenance/executor/record_files.h"
+
+#include "base/memory.h"
+#include "base/mutant.h"
+#include "gc/formats/submission_record.h"
+#include "loop/clock.h"
+#include "maintenance/roots/submission_content.h"
+#include "maintenance/sources/job_graph.h"
+#include "maintenance/storage/destructive.h"
+#include "maintenance/storage/files_folder.h"
+#include "maintenance/storage/mounts.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+/* Other suffixes are random, so that an undo finds no later record at the path of one in the trash. */
+#define LASTING_SUFFIX "-00000000"
+
+enum {
+    /* The storage has its own clock. Within this time, a record is written and none is replaced. */
+    SKEW_MS = 10 * 60 * 1000,
+    /* "blob", the cluster's directory and high-availability.storageDir. */
+    LEVELS_ABOVE_JARS = 3,
+};
+
+struct record {
+    char name[128];
+    uint64_t modified_ms;
+    bool is_own;
+    bool is_lasting;
+};
+
+struct listing {
+    const struct hf_record_job *job;
+    struct hf_gc_files *files;
+    char path[HF_GC_FILES_PATH_MAX];
+    bool exists;
+    struct record *at;
+    size_t count;
+};
+
+static enum hf_status on_entry(void *arg, const struct hf_gc_entry *entry)
+{
+    struct listing *l = arg;
+    struct hf_store_ids stores = {.at = {""}};
+    struct record record = {.modified_ms = entry->modified_ms};
+    const size_t size = strlen(entry->path);
+
+    snprintf(stores.at[0], sizeof stores.at[0], "%s", l->job->store_id);
+    const enum hf_submission_record kind =
+        hf_submission_record_of(HF_BYTES_OF_STRING(entry->path), &stores);
+    if (kind == HF_NO_RECORD || entry->kind != HF_GC_FILE || size >= sizeof record.name)
+        return HF_OK;
+    memcpy(record.name, entry->path, size + 1);
+    record.is_own = kind == HF_OWN_RECORD;
+    record.is_lasting = strcmp(record.name + size - strlen(LASTING_SUFFIX), LASTING_SUFFIX) == 0;
+    struct record *at = hf_grow(l->at, l->count, sizeof *at);
+    if (at == NULL)
+        return HF_NO_MEMORY;
+    l->at = at;
+    at[l->count++] = record;
+    return HF_OK;
+}
+
+static enum hf_status list(struct listing *l, struct hf_error *err)
+{
+    struct hf_error why = {0};
+    enum hf_status status =
+        hf_files_by_uri_find(l->job->storages, l->job->directory, &l->files, l->path, err);
+
+    if (status != HF_OK)
+        return status;
+    status = l->files->ops->list(l->files, l->path, false, on_entry, l, &why);
+    l->exists = status == HF_OK;
+    return status == HF_OK || status == HF_NOT_FOUND ? HF_OK
+                                                     : hf_error_set(err, status, "%s", why.text);
+}
+
+static enum hf_status record_remove(const struct listing *l, const struct record *record,
+                                    struct hf_error *err)
+{
+    char path[HF_GC_FILES_PATH_MAX];
+    const enum hf_status status = hf_gc_path_in(path, err, l->path, record->name);
+
+    return status == HF_OK ? l->files->ops->destructive->remove(l->files, path, err) : status;
+}
+
+static bool is_lasting(const struct hf_record_job *job)
+{
+    return (job->role == HF_RECORD_RESTORED && !HF_MUTANT(restored_record_is_replaceable)) ||
+           job->role == HF_RECORD_IMPORTED;
+}
+
+/* A stopped job can keep the record of its import. */
+static bool is_current(const struct listing *l, const struct record *record)
+{
+    const struct hf_record_job *job = l->job;
+    hf_auto_buf struct hf_buf content = HF_BUF(HF_SUBMISSION_RECORD_MAX);
+    char path[HF_GC_FILES_PATH_MAX];
+    struct hf_error ignored;
+
+    if (!record->is_own ||
+        (job->role != HF_RECORD_STOPPED && record->is_lasting != is_lasting(job)))
+        return false;
+    if (job->restore_path == NULL || HF_MUTANT(daemon_trusts_earlier_record))
+        return true;
+    return hf_gc_path_in(path, &ignored, l->path, record->name) == HF_OK &&
+           hf_files_read(l->files, path, &content, &ignored) == HF_OK &&
+           hf_submission_record_parse(hf_buf_bytes(&content), path, sizeof path) &&
+           hf_bytes_equal(hf_restore_directory(HF_BYTES_OF_STRING(path)),
+                          hf_restore_directory(HF_BYTES_OF_STRING(job->restore_path)));
+}
+
+/* A store that returns from an outage still has the leaders of clusters that have moved meanwhile. */
+static bool has_started_elsewhere(const struct listing *l, const struct record *record)
+{
+    return !record->is_own && !record->is_lasting && !is_lasting(l->job) &&
+           l->job->active_ms != 0 && record->modified_ms > l->job->active_ms + SKEW_MS;
+}
+
+static bool is_replaced(const struct listing *l, const struct record *record)
+{
+    if (l->job->role != HF_RECORD_RUNNING)
+        return false;
+    if (record->is_own)
+        return record->is_lasting;
+    return !record->is_lasting && record->modified_ms != 0 &&
+           (record->modified_ms + SKEW_MS < l->job->active_ms ||
+            HF_MUTANT(daemon_replaces_recent_records));
+}
+
+/* ---------------------------------------------------------------------------- a missing directory */
+
+static bool cut_last_segment(char *path)
+{
+    char *slash = strrchr(path, '/');
+
+    if (slash == NULL || slash == path)
+        return false;
+    *slash = '\0';
+    return true;
+}
+
+static enum hf_status on_any_entry(void *arg, const struct hf_gc_entry *entry)
+{
+    (void)arg;
+    (void)entry;
+    return HF_EXISTS;
+}
+
+/* Flink must be able to write to the new directories and to delete them, so they need the owner, the group and the mode of
+ * the directory above them. On HDFS, they would belong to the daemon's user. */
+static bool may_create_directories(const struct listing *l)
+{
+    char path[HF_GC_FILES_PATH_MAX];
+    struct stat st;
+
+    if (l->files->ops->flat || HF_MUTANT(daemon_creates_any_directory))
+        return true;
+    memcpy(path, l->path, sizeof path);
+    for (int i = 0; l->files == hf_files_folder() && i < LEVELS_ABOVE_JARS; i++) {
+        if (cut_last_segment(path) && stat(path, &st) == 0)
+            return (st.st_mode & S_ISVTX) == 0 &&
+                   (geteuid() == 0 || (st.st_uid == geteuid() &&
+                                       (st.st_gid == getegid() || (st.st_mode & S_IWGRP) == 0)));
+    }
+    return false;
+}
+
+/* HF_GONE: the job needs no record. */
+static enum hf_status check_missing_directory(const struct listing *l, bool *out_is_missing,
+                                              struct hf_error *err)
+{
+    char cluster[HF_GC_FILES_PATH_MAX];
+    struct hf_error ignored;
+
+    memcpy(cluster, l->path, sizeof cluster);
+    cut_last_segment(cluster);
+    cut_last_segment(cluster);
+    if (l->files == hf_files_folder() && hf_mount_of_directory(cluster) == HF_MOUNT_UNKNOWN)
+        return hf_error_set(err, HF_UNAVAILABLE,
+                            "%.300s does not exist, and its storage may not be mounted here",
+                            cluster);
+    if (l->job->role == HF_RECORD_RESTORED &&
+        l->files->ops->list(l->files, cluster, false, on_any_entry, NULL, &ignored) == HF_NOT_FOUND)
+        return HF_GONE;
+    *out_is_missing = true;
+    return may_create_directories(l)
+               ? HF_OK
+               : hf_error_set(err, HF_FORBIDDEN,
+                              "%.300s does not exist, and Flink's user might have no access to it "
+                              "if the daemon created it",
+                              l->job->directory);
+}
+
+/* ---------------------------------------------------------------------------- the record */
+
+static enum hf_status create(const struct listing *l, struct hf_error *err)
+{
+    hf_auto_free char *text = hf_submission_record_text(l->job->restore_path);
+    char path[HF_GC_FILES_PATH_MAX];
+    char digest[HF_DIGEST_SIZE];
+    char suffix[] = LASTING_SUFFIX;
+
+    if (text == NULL)
+        return hf_error_set(err, HF_NO_MEMORY, "out of memory");
+    struct hf_bytes left = HF_BYTES_OF_STRING(text);
+    const struct hf_gc_content content = hf_files_content_of(&left);
+    hf_digest_of(left, digest);
+    while (!is_lasting(l->job) && strcmp(suffix, LASTING_SUFFIX) == 0)
+        hf_random_hex(suffix + 1, 4);
+    enum hf_status status = hf_gc_path(path, err, "%s/" HF_SUBMISSION_RECORD_PREFIX "%s-%.8s%s",
+                                       l->path, l->job->store_id, digest, suffix);
+    if (status == HF_OK)
+        status = hf_files_create_inheriting(l->files, path, &content, err);
+    return status == HF_EXISTS ? HF_OK : status;
+}
+
+static enum hf_status renew(const struct listing *l, bool *out_is_missing, struct hf_error *err)
+{
+    enum hf_status status = HF_OK;
+    bool has_record = false;
+
+    for (size_t i = 0; i < l->count; i++) {
+        if (has_started_elsewhere(l, &l->at[i]))
+            return HF_OK;
+        has_record = has_record || is_current(l, &l->at[i]);
+    }
+    *out_is_missing = l->exists && !has_record;
+    if (!l->exists && l->job->role != HF_RECORD_IMPORTED)
+        status = check_missing_directory(l, out_is_missing, err);
+    if (status == HF_GONE)
+        return HF_OK;
+    if (status == HF_OK && !has_record)
+        status = create(l, err);
+    /* A record that remains only keeps more files. */
+    for (size_t i = 0; status == HF_OK && i < l->count; i++) {
+        if (is_replaced(l, &l->at[i]))
+            record_remove(l, &l->at[i], &(struct hf_error){0});
+    }
+    return status;
+}
+
+enum hf_status hf_record_files_write(const struct hf_record_job *job, bool *out_is_missing,
+                                     struct hf_error *err)
+{
+    struct listing l = {.job = job};
+    enum hf_status status = list(&l, err);
+
+    *out_is_missing = false;
+    if (status == HF_OK)
+        status = renew(&l, out_is_missing, err);
+    hf_free(l.at);
+    return status;
+}
+
+bool hf_record_files_exist(const struct hf_record_job *job)
+{
+    struct listing l = {.job = job};
+    bool has_record = false;
+
+    (void)list(&l, &(struct hf_error){0});
+    for (size_t i = 0; i < l.count && !has_record; i++)
+        has_record = is_current(&l, &l.at[i]);
+    hf_free(l.at);
+    return has_record;
+}
+
+enum hf_status hf_record_files_remove(const struct hf_record_job *job, struct hf_error *err)
+{
+    struct listing l = {.job = job};
+    enum hf_status status = HF_OK;
+
+    (void)list(&l, &(struct hf_error){0});
+    for (size_t i = 0; status == HF_OK && i < l.count; i++) {
+        if (l.at[i].is_own)
+            status = record_remove(&l, &l.at[i], err);
+    }
+    hf_free(l.at);
+    return status;
+}

@@ -1,0 +1,203 @@
+"""The daemon writes the submission records that no plugin has written: for plugins up to 0.8.0, and for a restored store."""
+import glob
+import itertools
+import json
+import os
+import shutil
+
+from tests.deletion import flink_format
+from tests.deletion.clock import DAY, HOUR
+from tests.deletion.scenario import JOB_A, JOB_B, PluginJob
+from tests.deletion.storage import read
+from tests.deletion.test_submission_records import OTHER_STORE, WithRecords
+
+STORAGES = {}, {"in_bucket": True}, {"in_hdfs": True}
+
+
+class DaemonRecords(WithRecords):
+    def records(self, job=JOB_A, store=None):
+        return sorted(glob.glob(f"{self.storage.ha_directory}/blue/blob/job_{job}/blob_holdfast-{store or self.own_store()}-*"))
+
+    def restore_paths(self):
+        return sorted(json.loads(read(each))["restore_path"] for each in self.records())
+
+    def wait_for_records(self):
+        """Returns their status."""
+        self.daemon.run_timers(21, rounds=2)
+        self.storage.snapshot()
+        return self.daemon.get("/v1/gc").get("records")
+
+    def submit(self, restore_path="", job_id=JOB_A):
+        job = PluginJob(self, "blue", job_id, self.cp1, submit=False)
+        job.session.call("PUT", f"/graphs/{job_id}", flink_format.job_graph("blue", claims=restore_path and self.uri(restore_path)))
+        return job
+
+    def use_store(self, name, **settings):
+        self.sandbox.restart_daemon({"store": f"file://{self.sandbox.work}/{name}", "gc.policy": "report", **settings})
+
+    def restore(self, name="restored", **settings):
+        self.prepare("backup", f"{self.sandbox.work}/backup-{name}")
+        self.prepare("restore", f"{self.sandbox.work}/backup-{name}", "--to", f"file://{self.sandbox.work}/{name}")
+        self.use_store(name, **settings)
+        self.storage.snapshot()
+
+    def stopped_job(self):
+        jar = self.jar("blue", f"job_{JOB_A}")
+        job = self.submit()
+        checkpoint = self.commit(job)
+        self.record("blue", JOB_A, store=self.own_store())
+        job.suspend()
+        self.clock.advance(wall=HOUR)
+        return jar, checkpoint
+
+    def test_a_retirement_on_the_original_daemon_keeps_a_cluster_that_was_restored_elsewhere(self):
+        for storage in STORAGES:
+            self.sandbox.reset({}, **storage)
+            jar, checkpoint = self.stopped_job()
+            self.restore()
+            self.use_store("store")
+            self.prepare("clusters", "delete", "blue", "--yes", *(() if storage.get("in_hdfs") else ("--with-files", "--unclaimed")))
+            self.clock.advance(wall=400 * DAY)
+            self.prune()
+            self.assert_intact(checkpoint)
+            self.assert_exist(jar)
+
+    def test_the_record_of_a_restored_job_outlasts_a_start_on_the_original_daemon(self):
+        self.stopped_job()
+        self.restore()
+        restored = self.records()
+        self.use_store("store")
+        self.clock.advance(wall=HOUR)
+        PluginJob(self, "blue", JOB_A, self.cp1, submit=False)
+        self.wait_for_records()
+        self.assertEqual(len(restored), 1)
+        self.assert_exist(*restored)
+
+    def test_a_rehearsal_writes_nothing(self):
+        self.stopped_job()
+        before = self.storage.snapshot()
+        self.restore(**{"gc.policy": "off"})
+        self.assertEqual(self.wait_for_records(), {"working": False, "pending": 0, "failing": 0, "error": None})
+        self.assertEqual(self.storage.snapshot(), before)
+
+    def test_a_restored_job_whose_cluster_has_ended_gets_no_record(self):
+        for storage in STORAGES:
+            self.sandbox.reset({}, **storage)
+            self.stopped_job()
+            self.jar("green", f"job_{JOB_B}")
+            shutil.rmtree(f"{self.storage.ha_directory}/blue")
+            self.restore()
+            self.assertEqual((self.records(), self.wait_for_records()["failing"]), ([], 0))
+
+    def test_a_restored_job_on_an_old_plugin_has_one_record_once_it_runs(self):
+        self.stopped_job()
+        self.restore()
+        self.clock.advance(wall=HOUR)
+        job = PluginJob(self, "blue", JOB_A, self.cp1, submit=False)
+        self.wait_for_records()
+        self.assertEqual([each.endswith("-00000000") for each in self.records(store="*")], [False])
+        job.suspend()
+        self.prepare("clusters", "delete", "blue", "--with-files", "--unclaimed", "--yes")
+        self.assertEqual(self.records(store="*"), [])
+
+    def test_the_restore_path_of_a_waiting_job_on_an_old_plugin_does_not_expire(self):
+        for storage, has_jar, is_stopped in (*itertools.product(STORAGES[:2], (True, False), (True, False)), (STORAGES[2], True, False)):
+            self.sandbox.reset({}, **storage)
+            used, unused = self.savepoints()
+            self.jar("blue" if has_jar else "green", f"job_{JOB_A}" if has_jar else "no_job")
+            job = self.submit(used)
+            if is_stopped:
+                job.suspend()
+            self.wait_for_records()
+            self.use_store("second-store")
+            self.clock.advance(wall=400 * DAY)
+            self.prune()
+            self.assert_intact(used)
+            self.assert_deleted(unused + "/_metadata")
+
+    def test_an_old_plugin_that_has_moved_with_both_ids_keeps_its_jar(self):
+        self.jar("blue", f"job_{JOB_A}")
+        self.submit().suspend()
+        self.wait_for_records()
+        self.use_store("second-store")
+        jar = self.later(lambda: self.jar("blue", f"job_{JOB_A}"))
+        self.submit()
+        self.wait_for_records()
+        moved = self.records()
+        self.use_store("store")
+        self.assertEqual(self.records(store="*"), moved)
+        self.prepare("clusters", "delete", "blue", "--with-files", "--unclaimed", "--yes")
+        self.assert_exist(jar, *moved)
+
+    def test_a_daemon_that_returns_with_a_stale_leader_keeps_the_record_of_the_moved_job(self):
+        for pause in 60, HOUR:
+            self.sandbox.reset({})
+            self.submit()
+            self.clock.advance(wall=pause)
+            moved = self.record("blue", JOB_A)
+            self.sandbox.restart_daemon()
+            self.wait_for_records()
+            self.assertEqual(self.records(store=OTHER_STORE), [moved])
+
+    def test_the_daemon_adds_no_record_to_that_of_the_plugin(self):
+        used, _ = self.savepoints()
+        self.submit(used + "/_metadata")
+        record = self.record("blue", JOB_A, used, self.own_store())
+        self.assertEqual((self.wait_for_records()["pending"], self.records()), (0, [record]))
+
+    def test_a_new_submission_gets_the_record_of_its_own_restore_path(self):
+        paths = self.savepoints()
+        self.jar("blue", f"job_{JOB_A}")
+        for path in paths:
+            self.submit(path).suspend()
+            self.wait_for_records()
+            self.prepare("jobs", "delete", "blue", JOB_A, "--yes")
+        self.assertEqual(self.restore_paths(), [self.uri(each) for each in paths])
+
+    def test_an_unknown_job_graph_gets_a_record_without_a_restore_path(self):
+        self.jar("blue", f"job_{JOB_A}")
+        PluginJob(self, "blue", JOB_A, self.cp1, submit=False).session.call("PUT", f"/graphs/{JOB_A}", b"\xac\xed\0\5\xff")
+        self.wait_for_records()
+        self.assertEqual(self.restore_paths(), [None])
+
+    def test_the_daemon_creates_no_directory_that_flink_might_be_unable_to_use(self):
+        for cause in "sticky", "hdfs", "not mounted":
+            self.sandbox.reset({}, in_hdfs=cause == "hdfs")
+            if cause != "not mounted":
+                self.jar("green", f"job_{JOB_B}")
+                os.chmod(self.storage.ha_directory, 0o1777 if cause == "sticky" else 0o777)
+            self.submit()
+            self.assertEqual((self.wait_for_records()["failing"], os.path.exists(f"{self.storage.ha_directory}/blue")), (1, False), cause)
+            self.assertIn(f"job {JOB_A} of cluster default/blue", self.prepare("gc", "status").output)
+            self.assertIn(b"\nholdfast_gc_failing_records 1\n", self.daemon.get("/metrics"))
+            self.assertEqual(read(self.daemon.log).count(b"gc.record_failed"), 1)
+            self.jar("blue", f"job_{JOB_A}")
+            self.assertEqual((self.wait_for_records()["failing"], self.restore_paths()), (0, [""]))
+
+    def test_a_retirement_removes_the_record_and_can_be_undone(self):
+        for storage in STORAGES[:2]:
+            self.sandbox.reset({}, **storage)
+            jar = self.jar("blue", f"job_{JOB_A}")
+            self.submit().suspend()
+            self.wait_for_records()
+            (record,) = self.records()
+            retirement = self.prepare("clusters", "delete", "blue", "--with-files", "--yes")
+            self.wait_for_records()
+            self.assertEqual(self.records(), [])
+            self.prepare("undo", self.undo_id(retirement), "--yes")
+            self.wait_for_records()
+            self.assert_exist(jar)
+            self.assertEqual(self.records(), [record])
+
+    def test_the_undo_of_an_import_removes_the_record_that_the_daemon_has_written(self):
+        self.jar("green", "no_job")
+        self.submit().suspend()
+        archive = f"{self.sandbox.work}/export"
+        self.prepare("export", archive, "--from", "holdfast", "--cluster-id", "blue")
+        self.use_store("second-store")
+        note = self.undo_id(self.prepare("import", archive, "--to", "holdfast", "--cluster-id", "blue", "--yes"))
+        self.assertEqual(self.records(), [])
+        self.wait_for_records()
+        self.assertEqual(len(self.records()), 1)
+        self.prepare("undo", note, "--yes")
+        self.assertEqual(self.records(), [])
