@@ -3,7 +3,7 @@
 
 #include "daemon/daemon.h"
 #include "daemon/gc/collect_process.h"
-#include "daemon/gc/record_task.h"
+#include "daemon/records/record_task.h"
 #include "daemon/limits.h"
 #include "daemon/mirror/mirror_task.h"
 #include "daemon/orphans/admission_task.h"

@@ -18,7 +18,7 @@
 #include "daemon/candidate.h"
 #include "daemon/cpu_budget.h"
 #include "daemon/gc/collector.h"
-#include "daemon/gc/recorder.h"
+#include "daemon/records/recorder.h"
 #include "daemon/gc/root_answers.h"
 #include "daemon/zookeeper_port.h"
 #include "daemon/monitor/observer.h"

@@ -2439,8 +2439,9 @@ paths:
                   records:
                     type: object
                     description: The submission records that the daemon checks and writes.
-                    required: [error, failing, pending, working]
+                    required: [error, failing, listed, pending, working]
                     properties:
+                      listed: {type: boolean, description: "The counts cover the daemon's jobs, as of a few seconds ago."}
                       working: {type: boolean, description: "The daemon is listing its jobs, or a check is due or running."}
                       pending: {type: integer, description: Jobs whose record is not checked yet.}
                       failing: {type: integer, description: Jobs whose record cannot be checked or written.}

@@ -141,6 +141,18 @@ enum hf_status hf_graph_file_read(const struct hf_metadata_source *source,
     return status;
 }
 
+struct hf_bytes hf_restore_directory(struct hf_bytes path)
+{
+    static const char name[] = "/_metadata";
+
+    if (path.size >= sizeof name - 1 &&
+        memcmp(path.data + path.size - (sizeof name - 1), name, sizeof name - 1) == 0)
+        path.size -= sizeof name - 1;
+    while (path.size > 0 && path.data[path.size - 1] == '/')
+        path.size--;
+    return path;
+}
+
 /* ----------------------------------------------------------------- completedCheckpoint */
 
 struct completed_scan {

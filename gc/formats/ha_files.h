@@ -67,6 +67,9 @@ HF_MUST_USE enum hf_status hf_completed_file_read(const struct hf_metadata_sourc
                                                   struct hf_completed_file *completed,
                                                   struct hf_error *err);
 
+/* As a restore path, Flink accepts a checkpoint's directory, with or without a final slash, or its _metadata. Returns the directory. */
+struct hf_bytes hf_restore_directory(struct hf_bytes path);
+
 /* Writes the directory of a cluster's user JARs. With the ID "", `storage` includes it. Flink percent-encodes this one path and then uses it
  * literally: with the storageDir "/flink ha", the JARs are in "/flink%20ha/<cluster-id>/blob".
  * False: the result is too long, or there is no memory. */

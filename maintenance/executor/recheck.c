@@ -191,7 +191,12 @@ enum hf_status hf_recheck_file(struct hf_recheck *r, const char *path, struct hf
         if (status != HF_OK)
             return status;
         *out = hf_stored_roots_find(r->stored, r->uri, path, NULL);
-        const char *unread = hf_stored_roots_unread(r->stored);
+        const char *unread =
+            hf_stored_roots_holder(r->stored, path) != NULL
+                ? "its job has the submission record of a daemon that was not read. Name that "
+                  "daemon, or remove "
+                  "the record with `holdfast gc run --ha-folder DIR --holdfast --ended-cluster ID`"
+                : hf_stored_roots_unread(r->stored);
         if (out->kind == HF_NOT_NEEDED && unread != NULL && r->is_for_trash &&
             hf_gc_is_metadata(path))
             *out = (struct hf_need){HF_NEED_UNKNOWN, &unknown_job, unread};

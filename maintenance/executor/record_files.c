@@ -2,10 +2,11 @@
 
 #include "base/memory.h"
 #include "base/mutant.h"
+#include "gc/formats/ha_files.h"
 #include "gc/formats/submission_record.h"
 #include "loop/clock.h"
 #include "maintenance/roots/submission_content.h"
-#include "maintenance/sources/job_graph.h"
+#include "maintenance/storage/confinement.h"
 #include "maintenance/storage/destructive.h"
 #include "maintenance/storage/files_folder.h"
 #include "maintenance/storage/mounts.h"
@@ -18,12 +19,8 @@
 /* Other suffixes are random, so that an undo finds no later record at the path of one in the trash. */
 #define LASTING_SUFFIX "-00000000"
 
-enum {
-    /* The storage has its own clock. Within this time, a record is written and none is replaced. */
-    SKEW_MS = 10 * 60 * 1000,
-    /* "blob", the cluster's directory and high-availability.storageDir. */
-    LEVELS_ABOVE_JARS = 3,
-};
+/* The storage has its own clock. Within this time of an election, a record is written and none is replaced. */
+enum { SKEW_MS = 10 * 60 * 1000 };
 
 struct record {
     char name[128];
@@ -93,7 +90,6 @@ static bool is_lasting(const struct hf_record_job *job)
            job->role == HF_RECORD_IMPORTED;
 }
 
-/* A stopped job can keep the record of its import. */
 static bool is_current(const struct listing *l, const struct record *record)
 {
     const struct hf_record_job *job = l->job;
@@ -101,8 +97,7 @@ static bool is_current(const struct listing *l, const struct record *record)
     char path[HF_GC_FILES_PATH_MAX];
     struct hf_error ignored;
 
-    if (!record->is_own ||
-        (job->role != HF_RECORD_STOPPED && record->is_lasting != is_lasting(job)))
+    if (!record->is_own || (record->is_lasting ? job->role == HF_RECORD_RUNNING : is_lasting(job)))
         return false;
     if (job->restore_path == NULL || HF_MUTANT(daemon_trusts_earlier_record))
         return true;
@@ -117,17 +112,17 @@ static bool is_current(const struct listing *l, const struct record *record)
 static bool has_started_elsewhere(const struct listing *l, const struct record *record)
 {
     return !record->is_own && !record->is_lasting && !is_lasting(l->job) &&
-           l->job->active_ms != 0 && record->modified_ms > l->job->active_ms + SKEW_MS;
+           l->job->elected_ms != 0 && record->modified_ms > l->job->elected_ms + SKEW_MS;
 }
 
 static bool is_replaced(const struct listing *l, const struct record *record)
 {
-    if (l->job->role != HF_RECORD_RUNNING)
+    if (l->job->role != HF_RECORD_STARTED && l->job->role != HF_RECORD_RUNNING)
         return false;
     if (record->is_own)
-        return record->is_lasting;
+        return record->is_lasting && l->job->role == HF_RECORD_RUNNING;
     return !record->is_lasting && record->modified_ms != 0 &&
-           (record->modified_ms + SKEW_MS < l->job->active_ms ||
+           (record->modified_ms + SKEW_MS < l->job->elected_ms ||
             HF_MUTANT(daemon_replaces_recent_records));
 }
 
@@ -150,23 +145,52 @@ static enum hf_status on_any_entry(void *arg, const struct hf_gc_entry *entry)
     return HF_EXISTS;
 }
 
-/* Flink must be able to write to the new directories and to delete them, so they need the owner, the group and the mode of
- * the directory above them. On HDFS, they would belong to the daemon's user. */
-static bool may_create_directories(const struct listing *l)
+/* Of the nearest existing directory above a local path. */
+static bool stat_above(const char *below, struct stat *out)
+{
+    char path[HF_GC_FILES_PATH_MAX];
+
+    snprintf(path, sizeof path, "%s", below);
+    while (cut_last_segment(path)) {
+        if (stat(path, out) == 0)
+            return true;
+    }
+    return false;
+}
+
+static bool is_on_device(const char *uri, dev_t device)
 {
     char path[HF_GC_FILES_PATH_MAX];
     struct stat st;
 
+    return uri != NULL && uri[0] != '\0' &&
+           hf_confinement_check(uri, &(struct hf_error){0}) == HF_OK &&
+           hf_files_folder_path(uri, path) != NULL && stat(path, &st) == 0 && st.st_dev == device;
+}
+
+/* With an old plugin, an application on the class path writes nothing to high-availability.storageDir. */
+static bool is_mounted(const struct listing *l, const char *cluster)
+{
+    struct stat st;
+
+    return hf_mount_of_directory(cluster) != HF_MOUNT_UNKNOWN ||
+           (hf_mount_require(cluster, &(struct hf_error){0}) == HF_OK && stat_above(cluster, &st) &&
+            (is_on_device(l->job->restore_path, st.st_dev) ||
+             is_on_device(l->job->checkpoint, st.st_dev)));
+}
+
+/* Flink must be able to write to the new directories and to delete them, so they need the owner, the group and the mode of
+ * the directory above them. On HDFS, they would belong to the daemon's user. */
+static bool may_create_directories(const struct listing *l)
+{
+    struct stat st;
+
     if (l->files->ops->flat || HF_MUTANT(daemon_creates_any_directory))
         return true;
-    memcpy(path, l->path, sizeof path);
-    for (int i = 0; l->files == hf_files_folder() && i < LEVELS_ABOVE_JARS; i++) {
-        if (cut_last_segment(path) && stat(path, &st) == 0)
-            return (st.st_mode & S_ISVTX) == 0 &&
-                   (geteuid() == 0 || (st.st_uid == geteuid() &&
-                                       (st.st_gid == getegid() || (st.st_mode & S_IWGRP) == 0)));
-    }
-    return false;
+    return l->files == hf_files_folder() && stat_above(l->path, &st) &&
+           (st.st_mode & S_ISVTX) == 0 &&
+           (geteuid() == 0 ||
+            (st.st_uid == geteuid() && (st.st_gid == getegid() || (st.st_mode & S_IWGRP) == 0)));
 }
 
 /* HF_GONE: the job needs no record. */
@@ -179,10 +203,11 @@ static enum hf_status check_missing_directory(const struct listing *l, bool *out
     memcpy(cluster, l->path, sizeof cluster);
     cut_last_segment(cluster);
     cut_last_segment(cluster);
-    if (l->files == hf_files_folder() && hf_mount_of_directory(cluster) == HF_MOUNT_UNKNOWN)
-        return hf_error_set(err, HF_UNAVAILABLE,
-                            "%.300s does not exist, and its storage may not be mounted here",
-                            cluster);
+    if (l->files == hf_files_folder() && !is_mounted(l, cluster))
+        return hf_error_set(
+            err, HF_UNAVAILABLE,
+            "%.300s does not exist, and no other file shows that its storage is mounted here",
+            cluster);
     if (l->job->role == HF_RECORD_RESTORED &&
         l->files->ops->list(l->files, cluster, false, on_any_entry, NULL, &ignored) == HF_NOT_FOUND)
         return HF_GONE;

@@ -7,7 +7,9 @@
 
 /* How the metadata store has the job. */
 enum hf_record_role {
-    /* A JobManager runs it. The records that other stores wrote before its start are replaced, as by the plugin. */
+    /* A JobManager has started it. The records that other stores wrote before are replaced, as by the plugin. */
+    HF_RECORD_STARTED,
+    /* It has also completed a checkpoint under that JobManager, so the record of its restore or import is replaced too. */
     HF_RECORD_RUNNING,
     /* It gets no record if another store has started it since. */
     HF_RECORD_STOPPED,
@@ -22,12 +24,14 @@ struct hf_record_job {
     const char *store_id;
     const char *restore_path; /* "": none. NULL: unknown. */
     enum hf_record_role role;
-    /* When the cluster's leadership last changed in this store. 0: unknown. */
-    uint64_t active_ms;
+    /* When a JobManager was last elected in this store. 0: unknown. */
+    uint64_t elected_ms;
+    /* The job's newest checkpoint, or "". It can show that a file system is mounted. */
+    const char *checkpoint;
 };
 
-/* Does nothing if the job has a record of this store with its restore path. Other stores replace the record of a running or
- * stopped job, but not that of a restored or imported one. After a failure, *out_is_missing is whether the record is known
+/* Does nothing if the job has a record of this store with its restore path. A restored or imported job gets a lasting
+ * record, which other stores do not replace. After a failure, *out_is_missing is whether the record is known
  * to be missing. */
 HF_MUST_USE enum hf_status hf_record_files_write(const struct hf_record_job *job,
                                                  bool *out_is_missing, struct hf_error *err);

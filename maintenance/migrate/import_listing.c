@@ -39,8 +39,8 @@ bool hf_import_is_ha_file(const struct hf_import *m, const char *uri)
     return cluster_path(m, uri) != NULL;
 }
 
-/* Earlier notes do not record the directory. False: it is unknown. */
-static bool find_storage(const struct hf_import *m, char out[HF_GC_FILES_PATH_MAX])
+/* Earlier notes do not record the directory. */
+bool hf_import_find_storage(const struct hf_import *m, char out[HF_GC_FILES_PATH_MAX])
 {
     const char *known =
         m->storage != NULL ? m->storage : hf_json_text(m->archive.manifest, "storage_dir");
@@ -134,7 +134,8 @@ void hf_import_listing_add(struct hf_import *m)
     char storage[HF_GC_FILES_PATH_MAX];
     struct hf_error why = {0};
 
-    if (m->home == NULL || !find_storage(m, storage) || HF_MUTANT(import_leaves_no_listing))
+    if (m->home == NULL || !hf_import_find_storage(m, storage) ||
+        HF_MUTANT(import_leaves_no_listing))
         return;
     json_auto_t *listing = listing_of(m);
     enum hf_status status =
@@ -158,7 +159,7 @@ static enum hf_status read_all(const struct hf_import *m, char storage[HF_GC_FIL
                                json_t *listings, struct hf_error *err)
 {
     const enum hf_status status =
-        m->home != NULL && find_storage(m, storage)
+        m->home != NULL && hf_import_find_storage(m, storage)
             ? hf_listings_read(m->places, storage, HF_LISTING_IMPORT, listings, err)
             : HF_OK;
 

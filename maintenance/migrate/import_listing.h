@@ -16,6 +16,8 @@ void hf_import_listing_add(struct hf_import *m);
 void hf_import_listing_remove(struct hf_import *m);
 /* Adds what the imports to other targets need to m->files. */
 HF_MUST_USE enum hf_status hf_import_listings_take(struct hf_import *m, struct hf_error *err);
+/* Writes the target's high-availability.storageDir. False: it is unknown. */
+bool hf_import_find_storage(const struct hf_import *m, char out[HF_GC_FILES_PATH_MAX]);
 /* Whether the file is one of the cluster's in high-availability.storageDir. */
 bool hf_import_is_ha_file(const struct hf_import *m, const char *uri);
 

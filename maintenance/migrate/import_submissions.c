@@ -14,8 +14,7 @@ typedef enum hf_status (*job_visit)(const struct hf_record_job *job, struct hf_e
 static enum hf_status each_job(const struct hf_import *m, const char *store_id, job_visit visit,
                                struct hf_error *err)
 {
-    const char *storage =
-        m->storage != NULL ? m->storage : hf_json_text(m->archive.manifest, "storage_dir");
+    char storage[HF_GC_FILES_PATH_MAX];
     char directory[HF_GC_FILES_PATH_MAX];
     struct hf_record_job record = {.storages = m->places,
                                    .directory = directory,
@@ -25,7 +24,7 @@ static enum hf_status each_job(const struct hf_import *m, const char *store_id, 
     const json_t *job;
     size_t i;
 
-    if (m->target != HF_HA_HOLDFAST || store_id[0] == '\0' || storage[0] == '\0')
+    if (m->target != HF_HA_HOLDFAST || store_id[0] == '\0' || !hf_import_find_storage(m, storage))
         return HF_OK;
     json_array_foreach(json_object_get(m->plan, "jobs"), i, job)
     {

@@ -1,6 +1,6 @@
 /* maintenance/migrate/import_submissions.h: a job that is imported from one daemon to another keeps its IDs, so the
  * source's cleanups would take its files for their own. The target's submission record
- * (gc/formats/submission_record.h) prevents that, until the first JobManager replaces it. */
+ * (gc/formats/submission_record.h) prevents that, until the job has completed a checkpoint there. */
 #ifndef HF_MAINTENANCE_MIGRATE_IMPORT_SUBMISSIONS_H
 #define HF_MAINTENANCE_MIGRATE_IMPORT_SUBMISSIONS_H
 

@@ -2,6 +2,7 @@
 
 #include "backends/common/json_buf.h"
 #include "base/memory.h"
+#include "base/shell_word.h"
 #include "base/text.h"
 #include "base/uri.h"
 #include "gc/formats/ha_files.h"
@@ -525,18 +526,32 @@ static bool check_cluster_directory(struct hf_retirement *r, const char *uri, co
     return false;
 }
 
-/* Writes high-availability.storageDir, and the cluster's directory in it. */
-static bool locate_ha(const struct hf_retirement *r, char out_home[HF_GC_FILES_PATH_MAX],
-                      char out_cluster[HF_GC_FILES_PATH_MAX])
+/* high-availability.storageDir, and the cluster's directory in it. */
+struct ha_place {
+    char home[HF_GC_FILES_PATH_MAX];
+    char cluster[HF_GC_FILES_PATH_MAX];
+};
+
+static bool locate_ha(const struct hf_retirement *r, struct ha_place *out)
 {
     char uri[HF_GC_FILES_PATH_MAX];
 
-    if (!spell(r->storage_dir, out_home) ||
-        !hf_ha_blob_directory(out_home, strchr(r->cluster, '/'), uri, sizeof uri) ||
-        !spell(uri, out_cluster))
+    return spell(r->storage_dir, out->home) &&
+           hf_gc_path_in(uri, NULL, out->home, strchr(r->cluster, '/') + 1) == HF_OK &&
+           spell(uri, out->cluster);
+}
+
+/* The same for the JARs, whose path is percent-encoded. */
+static bool locate_jars(const struct hf_retirement *r, struct ha_place *out)
+{
+    char uri[HF_GC_FILES_PATH_MAX];
+
+    if (!spell(r->storage_dir, out->home) ||
+        !hf_ha_blob_directory(out->home, strchr(r->cluster, '/'), uri, sizeof uri) ||
+        !spell(uri, out->cluster))
         return false;
-    hf_location_parent(out_cluster, out_cluster);
-    return true;
+    hf_location_parent(out->cluster, out->cluster);
+    return !hf_ha_encoded_storage(out->home, uri, sizeof uri) || spell(uri, out->home);
 }
 
 struct record_listing {
@@ -552,18 +567,21 @@ static enum hf_status on_blob(void *arg, const struct hf_gc_entry *entry)
     struct hf_retirement *r = l->retirement;
     const struct hf_bytes name = HF_BYTES_OF_STRING(hf_location_name(entry->path));
     char job[HF_GC_JOB_SIZE + 1];
+    char home[151];
 
     if (strncmp(entry->path, "job_", 4) != 0 ||
         hf_submission_record_of(name, &r->stores) != HF_FOREIGN_RECORD)
         return HF_OK;
     snprintf(job, sizeof job, "%s", entry->path + 4);
+    if (!hf_shell_word(l->home, home, sizeof home))
+        snprintf(home, sizeof home, "DIR");
     snprintf(l->why, sizeof l->why,
              "the job was started on another daemon, imported there, or has not run since a "
              "restore of the store. If it has "
-             "ended there, undo this deletion, run `holdfast gc run --ha-folder %.150s --holdfast "
+             "ended there, undo this deletion, run `holdfast gc run --ha-folder %s --holdfast "
              "--ended-cluster %.60s --min-age 1m`, "
              "and repeat the deletion with --unclaimed",
-             l->home, hf_location_name(r->cluster));
+             home, hf_location_name(r->cluster));
     keep_job(r, job, l->why);
     return HF_OK;
 }
@@ -593,29 +611,30 @@ static void keep_foreign_jobs(struct record_listing *l, const char *cluster)
 static void plan_ha(struct hf_retirement *r, struct hf_file_sets *sets)
 {
     const char *id = strchr(r->cluster, '/');
-    char home[HF_GC_FILES_PATH_MAX];
-    char cluster[HF_GC_FILES_PATH_MAX];
+    struct ha_place ha;
+    struct ha_place jars;
     char uri[HF_GC_FILES_PATH_MAX];
     const char *key;
     json_t *value;
 
-    if (!locate_ha(r, home, cluster) || !check_cluster_directory(r, cluster, home, sets))
+    if (!locate_ha(r, &ha) || !locate_jars(r, &jars) ||
+        !check_cluster_directory(r, ha.cluster, ha.home, sets))
         return;
-    struct record_listing records = {.retirement = r, .home = home};
-    keep_foreign_jobs(&records, cluster);
+    struct record_listing records = {.retirement = r, .home = jars.home};
+    keep_foreign_jobs(&records, jars.cluster);
     json_object_foreach(r->jobs, key, value)
     {
         uint64_t object_ms = 0;
-        if (hf_gc_path(uri, NULL, "%s/checkpoints_%s", cluster, key) == HF_OK)
-            object_ms = plan_ha_directory(r, key, uri, home, 0, sets);
-        hf_ha_jar_directory(home, id, "job", key, uri, sizeof uri);
-        plan_ha_directory(r, key, uri, home, last_run_ms(r, key, object_ms), sets);
+        if (hf_gc_path(uri, NULL, "%s/checkpoints_%s", ha.cluster, key) == HF_OK)
+            object_ms = plan_ha_directory(r, key, uri, ha.home, 0, sets);
+        hf_ha_jar_directory(ha.home, id, "job", key, uri, sizeof uri);
+        plan_ha_directory(r, key, uri, jars.home, last_run_ms(r, key, object_ms), sets);
     }
     json_object_foreach(r->jars, key, value)
     {
         const size_t first = sets->count;
         if (json_object_get(r->jobs, json_string_value(value)) == NULL)
-            plan_ha_directory(r, json_string_value(value), key, home, 0, sets);
+            plan_ha_directory(r, json_string_value(value), key, jars.home, 0, sets);
         if (sets->count > first && records.why[0] != '\0')
             hf_file_set_keep(sets->at[first], HF_CONFLICT, "%s", records.why);
     }
@@ -781,13 +800,15 @@ static enum hf_status each_registration(void *arg, const char *job, hf_registrat
                                         void *visit_arg, struct hf_error *err)
 {
     const struct hf_retirement *r = arg;
-    char home[HF_GC_FILES_PATH_MAX];
-    char cluster[HF_GC_FILES_PATH_MAX];
     struct hf_gc_entry entry;
+    struct ha_place places[2];
 
-    if (job == NULL && locate_ha(r, home, cluster) &&
-        hf_files_by_uri_look(r->storages, cluster, &entry, NULL) != HF_INVALID)
-        visit(visit_arg, cluster, true);
+    const bool has_ha = job == NULL && locate_ha(r, &places[0]) && locate_jars(r, &places[1]);
+    const size_t count = has_ha ? 1 + (strcmp(places[0].cluster, places[1].cluster) != 0) : 0;
+    for (size_t i = 0; i < count; i++) {
+        if (hf_files_by_uri_look(r->storages, places[i].cluster, &entry, NULL) != HF_INVALID)
+            visit(visit_arg, places[i].cluster, true);
+    }
     return r->registrations.each != NULL
                ? r->registrations.each(r->registrations.arg, job, visit, visit_arg, err)
                : HF_OK;
@@ -801,8 +822,8 @@ static enum hf_status plan_checkpoints(struct hf_retirement *r, const char *home
     hf_auto_free struct hf_survey_known_job *known =
         hf_calloc(json_object_size(r->jobs) + 1, sizeof *known);
     struct surveying s = {r, home};
-    char ha_directory[HF_GC_FILES_PATH_MAX];
-    const bool has_ha = locate_ha(r, (char[HF_GC_FILES_PATH_MAX]){0}, ha_directory);
+    struct ha_place ha;
+    const bool has_ha = locate_ha(r, &ha);
     struct hf_survey_options options = {.uri = home,
                                         .storages = r->storages,
                                         .roots = roots,
@@ -829,7 +850,7 @@ static enum hf_status plan_checkpoints(struct hf_retirement *r, const char *home
             (struct hf_survey_known_job){.job = key,
                                          .cluster = r->cluster,
                                          .name = "",
-                                         .ha_directory = has_ha ? ha_directory : NULL,
+                                         .ha_directory = has_ha ? ha.cluster : NULL,
                                          .has_ended = true};
     }
     const enum hf_status surveyed = hf_survey_run(&options, &survey, &why);

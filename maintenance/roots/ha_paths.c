@@ -3,6 +3,7 @@
 #include "backends/common/json_buf.h"
 #include "base/mutant.h"
 #include "base/uri.h"
+#include "gc/formats/ha_files.h"
 #include "gc/sweep/storage_dir.h"
 #include "loop/clock.h"
 
@@ -109,28 +110,39 @@ static bool is_explained(const struct hf_stored_roots *stored, const char *kind,
 }
 
 /* Writes the path of the cluster's directory, with symbolic links resolved. */
-static bool resolve_directory(const struct hf_ha_path *ha, char out[HF_GC_FILES_PATH_MAX])
+static bool resolve_directory(struct hf_bytes directory, char out[HF_GC_FILES_PATH_MAX])
 {
     struct hf_location location;
 
-    if (!hf_location_spell(ha->directory, out) || !hf_location_init(&location, out))
+    if (!hf_location_spell(directory, out) || !hf_location_init(&location, out))
         return false;
     snprintf(out, HF_GC_FILES_PATH_MAX, "%s", hf_uri_parse(location.resolved).path);
     hf_location_release(&location);
     return true;
 }
 
+static void explain_spelling(struct hf_stored_roots *stored, struct hf_bytes directory)
+{
+    char resolved[HF_GC_FILES_PATH_MAX];
+
+    if (hf_gc_refs_add(&stored->explained, directory) == HF_OK &&
+        resolve_directory(directory, resolved))
+        (void)!hf_gc_refs_add(&stored->explained, HF_BYTES_OF_STRING(resolved));
+}
+
 static void explain_directory(struct hf_stored_roots *stored, const char *ha_file)
 {
     const struct hf_ha_path ha = parse(ha_file);
-    char resolved[HF_GC_FILES_PATH_MAX];
+    char plain[HF_GC_FILES_PATH_MAX];
+    char encoded[HF_GC_FILES_PATH_MAX];
 
     if (ha.cluster[0] == '\0' || hf_gc_refs_has(&stored->explained, ha.directory))
         return;
     explain(stored, "located", ha.cluster, "");
-    if (hf_gc_refs_add(&stored->explained, ha.directory) == HF_OK &&
-        resolve_directory(&ha, resolved))
-        (void)!hf_gc_refs_add(&stored->explained, HF_BYTES_OF_STRING(resolved));
+    explain_spelling(stored, ha.directory);
+    if (hf_location_spell(ha.directory, plain) &&
+        hf_ha_encoded_storage(plain, encoded, sizeof encoded))
+        explain_spelling(stored, HF_BYTES_OF_STRING(encoded));
 }
 
 void hf_stored_roots_locate(struct hf_stored_roots *stored, const char *directory)
@@ -149,7 +161,7 @@ static bool is_in_own_directory(const struct hf_stored_roots *stored, const stru
     return !is_explained(stored, "located", ha->cluster, "") ||
            hf_gc_refs_has(&stored->explained, ha->directory) ||
            HF_MUTANT(stored_trusts_cluster_id) ||
-           (resolve_directory(ha, resolved) &&
+           (resolve_directory(ha->directory, resolved) &&
             hf_gc_refs_has(&stored->explained, HF_BYTES_OF_STRING(resolved)));
 }
 

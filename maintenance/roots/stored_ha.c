@@ -133,6 +133,11 @@ static enum hf_status keep_job(struct hf_stored_roots *stored, const char *job,
     char shown[4 * HF_HA_NAME_SIZE];
     json_auto_t *name = json_string(hf_text_show(ha->cluster, shown, sizeof shown));
 
+    if ((ha->record == HF_FOREIGN_RECORD &&
+         json_object_set(stored->recorded, ha->job, name) != 0) ||
+        (ha->kind == HF_HA_PATH_OBJECTS &&
+         json_object_set(stored->with_objects, ha->job, json_true()) != 0))
+        return HF_NO_MEMORY;
     return job[0] == '\0' || (json_object_set(stored->unexplained, job, name) == 0 &&
                               (ha->kind == HF_HA_PATH_OBJECTS ||
                                json_object_set(stored->unexplained_by_flink, job, name) == 0))

@@ -53,6 +53,9 @@ struct hf_stored_roots {
     json_t *starts;
     /* The cluster, by the URI of each checkpoint that an unexplained file points to. */
     json_t *pointed;
+    /* {job ID: cluster ID} of the unexplained records of other stores, and {job ID: true} of the unexplained checkpoint objects. */
+    json_t *recorded;
+    json_t *with_objects;
     /* Those of them that are a restore path, or a checkpoint of another job than the directory's. */
     json_t *borrowed;
     /* The restore paths of unexplained job graphs, as {job ID in the path: {URI: true}}. */

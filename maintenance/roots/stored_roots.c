@@ -41,6 +41,8 @@ struct hf_stored_roots *hf_stored_roots_new(const struct hf_stored_options *opti
     stored->starts = json_object();
     stored->ends = json_object();
     stored->pointed = json_object();
+    stored->recorded = json_object();
+    stored->with_objects = json_object();
     stored->borrowed = json_object();
     stored->restored = json_object();
     stored->retained = json_object();
@@ -49,9 +51,10 @@ struct hf_stored_roots *hf_stored_roots_new(const struct hf_stored_options *opti
     if (stored->unfollowed != NULL && stored->unreached != NULL && stored->loans != NULL &&
         stored->sums != NULL && stored->known != NULL && stored->unexplained != NULL &&
         stored->unexplained_by_flink != NULL && stored->pointed != NULL &&
-        stored->borrowed != NULL && stored->restored != NULL && stored->retained != NULL &&
-        stored->retainers != NULL && stored->corrupt != NULL && stored->submitted != NULL &&
-        stored->starts != NULL && stored->ends != NULL)
+        stored->recorded != NULL && stored->with_objects != NULL && stored->borrowed != NULL &&
+        stored->restored != NULL && stored->retained != NULL && stored->retainers != NULL &&
+        stored->corrupt != NULL && stored->submitted != NULL && stored->starts != NULL &&
+        stored->ends != NULL)
         return stored;
     hf_stored_roots_free(stored);
     return NULL;
@@ -80,6 +83,8 @@ void hf_stored_roots_forget(struct hf_stored_roots *stored)
     json_object_clear(stored->submitted);
     json_object_clear(stored->starts);
     json_object_clear(stored->pointed);
+    json_object_clear(stored->recorded);
+    json_object_clear(stored->with_objects);
     json_object_clear(stored->borrowed);
     json_object_clear(stored->restored);
     json_object_clear(stored->retained);
@@ -107,6 +112,8 @@ void hf_stored_roots_free(struct hf_stored_roots *stored)
     json_decref(stored->starts);
     json_decref(stored->ends);
     json_decref(stored->pointed);
+    json_decref(stored->recorded);
+    json_decref(stored->with_objects);
     json_decref(stored->borrowed);
     json_decref(stored->restored);
     json_decref(stored->retained);
@@ -538,9 +545,23 @@ static const char *cluster_in(const struct hf_stored_roots *stored, json_t *poin
     return NULL;
 }
 
+const char *hf_stored_roots_holder(const struct hf_stored_roots *stored, const char *path)
+{
+    char job[HF_GC_JOB_SIZE + 1] = "";
+    size_t at = strlen(path);
+
+    if (hf_gc_path_job(HF_BYTES_OF_STRING(path), &at) && !HF_MUTANT(record_holds_no_checkpoint))
+        memcpy(job, path + at, HF_GC_JOB_SIZE);
+    return json_object_get(stored->with_objects, job) == NULL
+               ? json_string_value(json_object_get(stored->recorded, job))
+               : NULL;
+}
+
 const char *hf_stored_roots_pointer(const struct hf_stored_roots *stored, const char *checkpoint)
 {
-    return cluster_in(stored, stored->pointed, checkpoint);
+    const char *cluster = cluster_in(stored, stored->pointed, checkpoint);
+
+    return cluster != NULL ? cluster : hf_stored_roots_holder(stored, checkpoint);
 }
 
 enum hf_status hf_stored_roots_check_borrowers(struct hf_stored_roots *stored, const char *job_uri,

@@ -2,22 +2,11 @@
 
 #include "base/memory.h"
 #include "base/mutant.h"
+#include "gc/formats/ha_files.h"
 #include "gc/formats/java_text.h"
 
 #include <stdio.h>
 #include <string.h>
-
-struct hf_bytes hf_restore_directory(struct hf_bytes path)
-{
-    static const char name[] = "/_metadata";
-
-    if (path.size >= sizeof name - 1 &&
-        memcmp(path.data + path.size - (sizeof name - 1), name, sizeof name - 1) == 0)
-        path.size -= sizeof name - 1;
-    while (path.size > 0 && path.data[path.size - 1] == '/')
-        path.size--;
-    return path;
-}
 
 static void set_directory(struct hf_job_start *start, struct hf_bytes path)
 {

@@ -22,8 +22,6 @@ void hf_job_start_of_graph(struct hf_bytes graph, struct hf_job_start *start);
  * graph is not understood. Flink cannot start a job from bytes that are not a Java object stream, so those have no path.
  * False: no memory. */
 HF_MUST_USE bool hf_restore_path_of_graph(struct hf_bytes graph, char **out);
-/* Flink accepts a checkpoint's directory, with or without a final slash, or its _metadata. Returns the directory. */
-struct hf_bytes hf_restore_directory(struct hf_bytes path);
 /* The savepoint directory in the job's configuration. "": none. */
 void hf_savepoint_directory_of_graph(struct hf_bytes graph, char out[HF_GC_FILES_PATH_MAX]);
 

@@ -77,7 +77,7 @@ class DaemonRecords(WithRecords):
         self.stopped_job()
         before = self.storage.snapshot()
         self.restore(**{"gc.policy": "off"})
-        self.assertEqual(self.wait_for_records(), {"working": False, "pending": 0, "failing": 0, "error": None})
+        self.assertEqual(self.wait_for_records(), {"listed": False, "working": False, "pending": 0, "failing": 0, "error": None})
         self.assertEqual(self.storage.snapshot(), before)
 
     def test_a_restored_job_whose_cluster_has_ended_gets_no_record(self):
@@ -89,11 +89,14 @@ class DaemonRecords(WithRecords):
             self.restore()
             self.assertEqual((self.records(), self.wait_for_records()["failing"]), ([], 0))
 
-    def test_a_restored_job_on_an_old_plugin_has_one_record_once_it_runs(self):
+    def test_a_restored_job_on_an_old_plugin_has_a_lasting_record_until_its_next_checkpoint(self):
         self.stopped_job()
         self.restore()
         self.clock.advance(wall=HOUR)
         job = PluginJob(self, "blue", JOB_A, self.cp1, submit=False)
+        self.wait_for_records()
+        self.assertEqual([each.endswith("-00000000") for each in self.records(store="*")], [True], "the original's JobManager may start again")
+        job.complete(2)
         self.wait_for_records()
         self.assertEqual([each.endswith("-00000000") for each in self.records(store="*")], [False])
         job.suspend()
@@ -128,6 +131,26 @@ class DaemonRecords(WithRecords):
         self.assertEqual(self.records(store="*"), moved)
         self.prepare("clusters", "delete", "blue", "--with-files", "--unclaimed", "--yes")
         self.assert_exist(jar, *moved)
+
+    def test_the_daemon_writes_no_record_for_a_job_that_has_moved_right_after_its_stop(self):
+        self.jar("blue", f"job_{JOB_A}")
+        job = self.submit()
+        self.clock.advance(wall=HOUR)
+        job.suspend()
+        moved = self.record("blue", JOB_A)
+        self.wait_for_records()
+        self.assertEqual(self.records(store="*"), [moved])
+
+    def test_an_application_without_ha_files_gets_a_record_if_its_state_shows_the_mount(self):
+        for has_checkpoint, exists in itertools.product((False, True), repeat=2):
+            self.sandbox.reset({})
+            if exists:
+                os.makedirs(self.storage.ha_directory, exist_ok=True)
+            used = "" if has_checkpoint else self.savepoints()[0]
+            job = self.submit(used)
+            if has_checkpoint:
+                job.complete(1)
+            self.assertEqual((self.wait_for_records()["failing"], self.restore_paths()), (0, [used and self.uri(used)]))
 
     def test_a_daemon_that_returns_with_a_stale_leader_keeps_the_record_of_the_moved_job(self):
         for pause in 60, HOUR:

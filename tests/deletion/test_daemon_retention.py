@@ -45,8 +45,8 @@ class DaemonRetention(Retention):
             job.suspend()
             savepoint = self.savepoint("savepoint-aaaaaa-0123456789ab")
             young, _ = self.ended(self.cp1, JOB_C, days=20)
-            before = self.user_files()
             self.configure()
+            before = self.user_files()
             report = self.turn()
             self.assert_deleted(first + "/_metadata")
             for kept in (suspended, savepoint, young):
@@ -172,6 +172,7 @@ class DaemonRetention(Retention):
             self.turn()
             self.configure({"store": copy})
             self.sandbox.restart_daemon()
+            shutil.rmtree(self.storage.ha_directory, ignore_errors=True)  # the job's submission record would keep it for longer
             self.assert_waits_for_one_period(suspended)
             self.assertEqual(len([path for path in self.storage.snapshot() if "/.holdfast/progress/" in path]), 1)
 

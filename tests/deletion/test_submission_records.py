@@ -2,7 +2,9 @@
 import glob
 import itertools
 import json
+import os
 import re
+import shlex
 import uuid
 from unittest import mock
 
@@ -170,6 +172,45 @@ class SubmissionRecords(WithRecords):
                                          "retention.ha-services": "holdfast", "retention.older-than": "30d"})
         self.daemon.run_timers(61)
         self.assert_intact(checkpoint)
+
+    def test_a_retirement_covers_both_spellings_of_the_storage_directory(self):
+        for storage, has_moved in itertools.product(({}, {"in_bucket": True}), (False, True)):
+            self.sandbox.reset({}, **storage)
+            plain, encoded = (mock.patch.object(self.storage, "ha_directory", f"{self.storage.root}/{name}") for name in ("h ä", "h%20ä"))
+            with encoded:
+                files = [self.record("blue", JOB_A, store=OTHER_STORE if has_moved else self.own_store())]
+            with plain:
+                jar = self.jar("blue", f"job_{JOB_A}")
+                job = PluginJob(self, "blue", JOB_A, self.cp1)
+                files += [jar, self.commit(job) + "/_metadata", *glob.glob(f"{self.storage.ha_directory}/blue/*/*")]
+            job.suspend()
+            retirement = self.prepare("clusters", "delete", "blue", "--with-files", "--yes")
+            (self.assert_exist if has_moved else self.assert_deleted)(*files)
+            self.prepare("undo", self.undo_id(retirement), "--yes")
+            self.assert_exist(*files)
+            if has_moved:
+                self.clock.advance(wall=2 * DAY)
+                self.prepare(*shlex.split(re.search("`holdfast (gc run --ha-folder[^`]*)`", retirement.output)[1]), "--yes")
+                self.prepare("clusters", "delete", "blue", "--with-files", "--unclaimed", "--yes")
+                self.assert_deleted(*files)
+
+    def test_a_record_without_checkpoint_objects_keeps_each_checkpoint_of_its_job(self):
+        for storage in ({}, {"in_bucket": True}):
+            self.sandbox.reset({}, **storage)
+            older, newest = (self.checkpoint(f"{self.cp1}/{JOB_A}", number) for number in (1, 2))
+            record = self.later(lambda: self.record("blue", JOB_A))
+            self.clock.advance(wall=40 * DAY)
+            self.assertEqual(self.holdfast("checkpoints", "delete", self.uri(older), "--holdfast", "--yes").code, 5)
+            self.assertIn(self.holdfast("checkpoints", "delete", self.uri(newest), "--ended", "--delete", "--holdfast", "--yes").code, (5, 8))
+            deletion = self.prepare("checkpoints", "delete", self.uri(newest), "--ended", "--holdfast", "--yes")
+            self.assertIn("whether cluster blue has ended", deletion.output)
+            purge = "gc", "purge", "--job-folder", self.uri(f"{self.cp1}/{JOB_A}"), "--holdfast", "--older-than", "0s", "--yes"
+            self.assertIn(self.holdfast(*purge).code, (5, 8))
+            self.prepare("undo", self.undo_id(deletion), "--job-folder", self.uri(f"{self.cp1}/{JOB_A}"), "--yes")
+            self.assert_intact(older)
+            self.assert_intact(newest)
+            os.remove(record)
+            self.prepare("checkpoints", "delete", self.uri(newest), "--ended", "--delete", "--holdfast", "--yes")
 
     def test_a_retirement_keeps_the_jars_of_an_application_for_a_moved_job(self):
         job = PluginJob(self, "blue", JOB_A, self.cp1)

@@ -153,7 +153,9 @@ def _undo_import(world: World, record: Record, rng: random.Random) -> None:
     compare_with_the_import()
     actor = Actor("undo of import" + ", a second time" * record.is_undone, may_remove=was_imported, before_resume=compare_with_the_import)
     outcome = commands.run(world, rng, actor, ["undo", record.path], calls=50, dry_run=.15, user=record.user)
-    if foreign := [path for path in outcome.change.removed_user_files if path not in imported]:
+    # The daemon writes the submission records of imported jobs. The oracle fails if a job that it still has loses its record.
+    if foreign := [path for path in outcome.change.removed_user_files
+                   if path not in imported and not (store is world.daemon and f"/{cluster.name}/blob/" in path and "/blob_holdfast-" in path)]:
         world.report("LOST by undo of import: a file that no import had written", foreign[:3])
     is_handed_over = messages.FILES_OF_OTHER_IMPORT in outcome.result.output
     if outcome.succeeded_undisturbed and not record.is_undone and cluster.starts == record.starts and not is_handed_over:

@@ -105,6 +105,17 @@ class Snapshot:
         return sorted(self.files[path] for path in paths if not path.endswith("/_metadata") and path in self.files)
 
 
+def _is_obsolete_record(world: World, actor: Actor, path: str, after: Snapshot) -> bool:
+    """The daemon may replace a submission record with its own, and the undo of an import may remove that of its target. No cleanup may remove one."""
+    directory, name = os.path.split(path)
+    if not name.startswith("blob_holdfast-"):
+        return False
+    own = f"{directory}/blob_holdfast-{world.daemon.get('/v1/status')['store_id']}-"
+    if actor.name.startswith("undo of import"):
+        return path.startswith(own) and not any(store == "holdfast" and directory.endswith(f"/{cluster}/blob/job_{job_id}") for store, cluster, job_id, _ in after.jobs)
+    return actor.name in ("the daemon", "a former leader") and any(each.startswith(own) for each in after.files)
+
+
 def check(world: World, actor: Actor, before: Snapshot, change: Change) -> None:
     """Compares the present state with `before`, and adds the differences to `change`. No step of the model may have run in between."""
     world.sandbox.invalidate()
@@ -126,6 +137,8 @@ def check(world: World, actor: Actor, before: Snapshot, change: Change) -> None:
     remaining = after.needs()
     for need, paths in sorted(before.needs().items(), key=lambda each: not each[0].store):  # the store decides whether a loss is residual
         if need in remaining and set(before.state(paths)) <= set(after.state(remaining[need])):
+            continue
+        if need.kind in (JAR, QUARANTINED_JAR) and _is_obsolete_record(world, actor, need.target, after):
             continue
         lost = [path for path in paths if path not in after.files]
         if actor.may_remove(need):

@@ -155,9 +155,9 @@ final class SubmissionRecords {
             }
         }
 
-        /** A restored store, or the target of an import, keeps its record until it has run the job. */
+        /** The daemon removes the record of a restored or imported job after the next checkpoint. */
         private boolean isReplaced(String name) {
-            return name.startsWith(PREFIX) && (!name.endsWith(LASTING_SUFFIX) || name.startsWith(PREFIX + storeId));
+            return name.startsWith(PREFIX) && !name.endsWith(LASTING_SUFFIX);
         }
 
         private void create(FileSystem files, Path file) throws IOException {

@@ -100,7 +100,7 @@ class SubmissionRecordTest extends Leading {
     }
 
     @Test
-    void record_of_an_import_is_replaced_only_by_its_target() throws Exception {
+    void record_of_an_import_is_left_to_its_daemon() throws Exception {
         String target = "5".repeat(32);
         Path imported = Files.createDirectories(directory()).resolve("blob_holdfast-" + target + "-12345678-00000000");
         Path earlier = Files.createFile(directory().resolve("blob_holdfast-" + target + "-12345678-00000001"));
@@ -108,10 +108,13 @@ class SubmissionRecordTest extends Leading {
         submit("/savepoint");
         Await.until("the replacement", () -> !Files.exists(earlier));
         assertTrue(Files.exists(imported));
+        String first = daemon.storeId;
         daemon.storeId = target;
         leadAgain();
         graphs().getAndLock(NAME).retrieveState();
-        awaitRecord("/savepoint");
+        Await.until("the target's record", () -> names().stream().noneMatch(each -> each.contains(first)));
+        assertEquals(2, names().size());
+        assertTrue(Files.exists(imported));
     }
 
     @Test

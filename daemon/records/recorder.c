@@ -1,11 +1,11 @@
-#include "daemon/gc/recorder.h"
+#include "daemon/records/recorder.h"
 
 #include "base/log.h"
 #include "base/memory.h"
 #include "base/metric.h"
 #include "base/mutant.h"
 #include "base/text.h"
-#include "daemon/gc/record_task.h"
+#include "daemon/records/record_task.h"
 #include "daemon/tasks/cluster_rules.h"
 #include "daemon/verify/job_table.h"
 #include "gc/formats/ha_files.h"
@@ -14,7 +14,10 @@
 #include "rpc/patterns.h"
 #include "store/clusters.h"
 #include "store/events.h"
+#include "store/value.h"
 
+#include <inttypes.h>
+#include <stdio.h>
 #include <string.h>
 
 enum {
@@ -27,13 +30,19 @@ enum {
     GRAPH_BYTES_MAX = INT32_MAX,
 };
 
+/* Each change of it calls for another check. */
+struct life {
+    uint64_t changed_ms; /* of the cluster's leadership */
+    bool has_jobmanager;
+    bool has_checkpointed; /* under that JobManager */
+};
+
 struct recorded_job {
     struct hf_tabled_job entry;
-    /* As of the last listing. */
-    enum hf_record_role role;
-    uint64_t active_ms;
-    bool is_checked; /* since the last change */
-    char *failure;   /* NULL: the last attempt has succeeded */
+    struct life life; /* as of the last listing */
+    bool is_restored; /* as of the last attempt */
+    bool is_checked;  /* since the last change */
+    char *failure;    /* NULL: the last attempt has succeeded */
 };
 
 struct attempt {
@@ -71,27 +80,65 @@ static bool is_off(const struct hf_recorder *r)
            !HF_MUTANT(rehearsal_writes_records);
 }
 
-/* Sets `role` and `active_ms`. False: the cluster has registered no storageDir. */
+/* False: the cluster has registered no storageDir. */
 static bool cluster_read(const struct hf_recorder *r, const char *cluster,
-                         struct hf_cluster_info *out_info, struct hf_record_job *out)
+                         struct hf_cluster_info *out)
 {
-    const struct hf_keyspace ks = state_of(r);
-    struct hf_leader_info leader;
     struct hf_cluster_ref ref;
 
     hf_text_copy(ref.path, sizeof ref.path, cluster);
-    if (!hf_cluster_get(ks, &ref, out_info) || out_info->storage_dir[0] == '\0')
-        return false;
-    /* An import or a repair leads the cluster without running its jobs. */
-    const bool is_running =
-        hf_leader_get(ks, cluster, &leader) && strncmp(leader.holder, "holdfast ", 9) != 0;
-    out->active_ms = is_running ? leader.granted_ms : hf_events_leader_changed_ms(ks, cluster);
-    const bool is_restored =
-        out_info->registered_ms < *r->store_made_ms && out->active_ms < *r->store_made_ms;
-    out->role = is_running    ? HF_RECORD_RUNNING
-                : is_restored ? HF_RECORD_RESTORED
-                              : HF_RECORD_STOPPED;
-    return true;
+    return hf_cluster_get(state_of(r), &ref, out) && out->storage_dir[0] != '\0';
+}
+
+/* An import or a repair leads a cluster without running its jobs. */
+static bool is_jobmanager(struct hf_bytes holder)
+{
+    return !hf_bytes_start_with(holder, HF_BYTES_OF_STRING("holdfast "));
+}
+
+static struct life life_of(const struct hf_recorder *r, const struct hf_listed_job *job)
+{
+    const struct hf_keyspace ks = state_of(r);
+    char key[HF_KEY_SIZE_MAX + 1];
+    struct hf_leader_info leader;
+    struct hf_entry newest;
+
+    if (!hf_leader_get(ks, job->cluster, &leader) ||
+        !is_jobmanager(HF_BYTES_OF_STRING(leader.holder)))
+        return (struct life){.changed_ms = hf_events_leader_changed_ms(ks, job->cluster)};
+    snprintf(key, sizeof key, "%s/jobs/%s/checkpoints/%019" PRIu64, job->cluster, job->id,
+             job->after_newest - 1);
+    return (struct life){leader.granted_ms, true,
+                         hf_key_get(ks, key, &newest) && newest.create_revision > leader.fence};
+}
+
+/* 0: no election of a JobManager is recorded. */
+static uint64_t last_election_ms(const struct hf_recorder *r, const char *cluster)
+{
+    struct hf_events_walk walk;
+    struct hf_event event;
+    uint64_t ms = 0;
+
+    hf_events_leader_walk_init(&walk, state_of(r), cluster);
+    while (hf_events_walk_next(&walk, &event)) {
+        if (event.type == HF_EVENT_LEADER_ELECTED && is_jobmanager(event.subject))
+            ms = event.time_ms;
+    }
+    return ms;
+}
+
+static void role_set(const struct hf_recorder *r, const struct hf_listed_job *listed,
+                     const struct hf_cluster_info *cluster, struct hf_record_job *job)
+{
+    const struct life life = life_of(r, listed);
+
+    job->elected_ms = life.has_jobmanager ? life.changed_ms : last_election_ms(r, listed->cluster);
+    if (life.has_jobmanager)
+        job->role = life.has_checkpointed ? HF_RECORD_RUNNING : HF_RECORD_STARTED;
+    else if (cluster->registered_ms < *r->store_made_ms && job->elected_ms < *r->store_made_ms)
+        job->role = HF_RECORD_RESTORED;
+    else
+        job->role = HF_RECORD_STOPPED;
 }
 
 /* ---------------------------------------------------------------------------- an attempt */
@@ -106,11 +153,10 @@ static void attempt_end(struct hf_run *run, const struct hf_record_result *resul
         job->entry.task.failures = 0;
     } else if (job != NULL) {
         if (job->failure == NULL)
-            hf_log(
-                result->is_missing || job->role == HF_RECORD_RESTORED ? HF_LOG_WARN : HF_LOG_INFO,
-                "gc.record_failed", "cluster=%s job=%s error=%s",
-                hf_cluster_label(job->entry.listed.cluster).text, job->entry.listed.id,
-                hf_log_quote(result->error.text).text);
+            hf_log(result->is_missing || job->is_restored ? HF_LOG_WARN : HF_LOG_INFO,
+                   "gc.record_failed", "cluster=%s job=%s error=%s",
+                   hf_cluster_label(job->entry.listed.cluster).text, job->entry.listed.id,
+                   hf_log_quote(result->error.text).text);
         hf_free(job->failure);
         job->failure = hf_strdup(result->error.text);
         const uint64_t pause_ms = hf_task_fail(&job->entry.task);
@@ -142,25 +188,35 @@ static void order_send(struct hf_run *run, struct hf_bytes graph)
     const struct hf_service *service = r->table.service;
     const struct hf_listed_job *listed = &job_of(run)->entry.listed;
     char directory[HF_GC_FILES_PATH_MAX];
+    char checkpoint[HF_GC_FILES_PATH_MAX];
     char store_id[2 * sizeof service->store_id->bytes + 1];
     char ns[HF_NAME_MAX + 1];
     char name[HF_NAME_MAX + 1];
-    struct hf_record_job job = {.directory = directory, .store_id = store_id};
+    struct hf_record_job job = {
+        .directory = directory, .store_id = store_id, .checkpoint = checkpoint};
     struct hf_wire request = hf_wire_writer();
     struct hf_cluster_info info;
     struct hf_stored_job stored;
 
     const bool exists =
         hf_stored_job_read(state_of(r), service->config, listed->cluster, listed->id, &stored);
-    if (exists)
+    if (exists) {
+        hf_text_copy(checkpoint, sizeof checkpoint,
+                     stored.job.count > 0
+                         ? hf_text_or(stored.job.retained[stored.job.count - 1].uri, "")
+                         : "");
         hf_job_recovery_release(&stored.job.recovery);
+    }
     if (!exists || stored.graph_revision != listed->graph_revision ||
-        !cluster_read(r, listed->cluster, &info, &job) ||
+        !cluster_read(r, listed->cluster, &info) ||
         !hf_cluster_ref_names(listed->cluster, ns, name, sizeof ns)) {
-        job_of(run)->active_ms = HF_NEVER; /* a listing that still has the job schedules it again */
+        job_of(run)->life.changed_ms =
+            HF_NEVER; /* a listing that still has the job schedules it again */
         attempt_end(run, &(struct hf_record_result){.is_missing = false});
         return;
     }
+    role_set(r, listed, &info, &job);
+    job_of(run)->is_restored = job.role == HF_RECORD_RESTORED;
     hf_hex_encode(service->store_id->bytes, sizeof service->store_id->bytes, store_id);
     hf_ha_jar_directory(info.storage_dir, name, "job", listed->id, directory, sizeof directory);
     hf_record_order_wire(&request, &job, &graph);
@@ -207,29 +263,27 @@ static void attempt_start(struct hf_run *run)
 static bool job_is_wanted(struct hf_job_table *table, const struct hf_listed_job *listed,
                           const struct hf_tabled_job *known)
 {
+    const struct hf_recorder *r = recorder_of(table);
     struct hf_cluster_info info;
-    struct hf_record_job job;
 
     (void)known;
-    return listed->kind == HF_SOURCE_PLUGIN &&
-           cluster_read(recorder_of(table), listed->cluster, &info, &job) &&
-           (listed->graph_revision != 0 || job.role != HF_RECORD_RUNNING);
+    return listed->kind == HF_SOURCE_PLUGIN && cluster_read(r, listed->cluster, &info) &&
+           (listed->graph_revision != 0 || !life_of(r, listed).has_jobmanager);
 }
 
 static void job_update(struct hf_job_table *table, struct hf_tabled_job *entry,
                        const struct hf_listed_job *listed)
 {
     struct recorded_job *job = (struct recorded_job *)entry;
-    struct hf_cluster_info info;
-    struct hf_record_job now;
+    const struct life life = life_of(recorder_of(table), listed);
 
-    if (!cluster_read(recorder_of(table), listed->cluster, &info, &now) ||
-        (entry->is_listed && entry->listed.graph_revision == listed->graph_revision &&
-         job->role == now.role && job->active_ms == now.active_ms))
+    if (entry->is_listed && entry->listed.graph_revision == listed->graph_revision &&
+        job->life.changed_ms == life.changed_ms &&
+        job->life.has_jobmanager == life.has_jobmanager &&
+        job->life.has_checkpointed == life.has_checkpointed)
         return;
-    const uint64_t due_at = hf_clock_now_ms() + (now.role == HF_RECORD_RUNNING ? DELAY_MS : 0);
-    job->role = now.role;
-    job->active_ms = now.active_ms;
+    const uint64_t due_at = hf_clock_now_ms() + (life.has_jobmanager ? DELAY_MS : 0);
+    job->life = life;
     job->is_checked = false;
     if (due_at < entry->task.due_at)
         entry->task.due_at = due_at;
@@ -333,8 +387,8 @@ json_t *hf_recorder_status(const struct hf_recorder *r, const char *clusters)
     const struct recorded_job *job = sums.first_failing;
 
     return json_pack(
-        "{s:b, s:I, s:I, s:o}", "working", (int)sums.is_working, "pending",
-        (json_int_t)sums.pending, "failing", (json_int_t)sums.failing, "error",
+        "{s:b, s:b, s:I, s:I, s:o}", "listed", (int)r->has_listed, "working", (int)sums.is_working,
+        "pending", (json_int_t)sums.pending, "failing", (json_int_t)sums.failing, "error",
         job != NULL ? json_sprintf("job %s of cluster %s: %s", job->entry.listed.id,
                                    hf_cluster_label(job->entry.listed.cluster).text, job->failure)
                     : json_null());

@@ -1,4 +1,4 @@
-/* daemon/gc/record_task.h: the task that writes the missing submission record of one job. */
+/* daemon/records/record_task.h: the task that writes the missing submission record of one job. */
 #ifndef HF_DAEMON_GC_RECORD_TASK_H
 #define HF_DAEMON_GC_RECORD_TASK_H
 

@@ -1,4 +1,4 @@
-#include "daemon/gc/record_task.h"
+#include "daemon/records/record_task.h"
 
 #include "base/memory.h"
 #include "daemon/tasks/cluster_rules.h"
@@ -11,7 +11,8 @@ void hf_record_order_wire(struct hf_wire *w, struct hf_record_job *job, struct h
     hf_wire_borrowed(w, &job->directory);
     hf_wire_borrowed(w, &job->store_id);
     HF_WIRE(w, job->role);
-    HF_WIRE(w, job->active_ms);
+    HF_WIRE(w, job->elected_ms);
+    hf_wire_borrowed(w, &job->checkpoint);
     hf_wire_bytes(w, graph);
 }
 

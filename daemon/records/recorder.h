@@ -1,6 +1,6 @@
-/* daemon/gc/recorder.h: the leading replica writes the submission records (gc/formats/submission_record.h) that no plugin
+/* daemon/records/recorder.h: the leading replica writes the submission records (gc/formats/submission_record.h) that no plugin
  * has written: those of jobs on plugins up to 0.8.0, and those of a restored store. It checks each job after a takeover, a
- * submission, and a change of the cluster's leader. With gc.policy: off, it does nothing. Loop thread only. */
+ * submission, a change of the cluster's leader, and the next checkpoint. With gc.policy: off, it does nothing. Loop thread only. */
 #ifndef HF_DAEMON_GC_RECORDER_H
 #define HF_DAEMON_GC_RECORDER_H
 
