@@ -15,6 +15,7 @@ from tests.deletion.test_waiting_jobs import SecondDaemon
 from tests.lib import recovery_files
 
 OTHER_STORE = "5" * 32
+SUGGESTED = re.compile("`holdfast (gc run --ha-folder[^`]*)`")
 
 
 class WithRecords(SecondDaemon):
@@ -100,7 +101,7 @@ class SubmissionRecords(WithRecords):
             self.assert_exist(record)
             self.prepare("undo", self.undo_id(retirement), "--yes")
             self.clock.advance(wall=2 * DAY)
-            suggested = re.search("`holdfast (gc run --ha-folder[^`]*)`", retirement.output)[1].replace("DIR", self.storage.ha_directory).replace("ID", "blue")
+            suggested = SUGGESTED.search(retirement.output)[1].replace("DIR", self.storage.ha_directory).replace("ID", "blue")
             self.prepare(*suggested.split(), *(() if "--holdfast" in suggested else ("--holdfast",)), "--yes")
             self.prepare("clusters", "delete", "blue", "--with-files", "--yes")
             self.assert_deleted(record, checkpoint + "/_metadata")
@@ -190,7 +191,7 @@ class SubmissionRecords(WithRecords):
             self.assert_exist(*files)
             if has_moved:
                 self.clock.advance(wall=2 * DAY)
-                self.prepare(*shlex.split(re.search("`holdfast (gc run --ha-folder[^`]*)`", retirement.output)[1]), "--yes")
+                self.prepare(*shlex.split(SUGGESTED.search(retirement.output)[1]), "--yes")
                 self.prepare("clusters", "delete", "blue", "--with-files", "--unclaimed", "--yes")
                 self.assert_deleted(*files)
 

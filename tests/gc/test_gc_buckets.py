@@ -219,6 +219,32 @@ class Tests:
         ha("run", "--holdfast", "--sole", "--endpoint", f"http://127.0.0.1:{daemon.port}", "--yes", "--min-age", "0s")
         self.assertEqual(self.has(young, *left), [False] * 3)
 
+    def test_the_daemon_writes_a_missing_submission_record(self):
+        self.dir, job = self.store / "records", uuid.uuid4().hex
+        jar = self.dir / "c1" / "blob" / f"job_{job}" / "blob_p-1"
+        jar.parent.mkdir(parents=True)
+        jar.write_bytes(b"a jar")
+        self.put(jar)
+        daemon = Daemon()
+        daemon.settings = {**daemon.settings, **self.server_settings()}
+        self.addCleanup(daemon.remove)
+        manager = JobManager(daemon.start(), storage_dir=self.uri(self.dir)).wait_granted()
+        self.assertEqual(manager.call("PUT", f"/graphs/{job}", b"a graph", {"Content-Type": "application/octet-stream"})[0], 200)
+        manager.call("DELETE", f"/sessions/{manager.sid}")
+        daemon.stop()
+        daemon.start()  # a takeover checks the jobs at once
+        done = {"listed": True, "working": False, "pending": 0, "failing": 0, "error": None}
+        wait_until(lambda: daemon.call("GET", "/v1/gc")[1]["records"] == done, BOUND_S, "the daemon to write the record")
+        prefix = f"c1/blob/job_{job}/blob_holdfast-{daemon.call('GET', '/v1/status')[1]['store_id']}-"
+        self.assertEqual(sum(name.startswith(prefix) for name in self.objects()), 1)
+        self.cli("gc", "run", "--ha-folder", self.uri(self.dir), *self.options(), "--holdfast", "--sole", "--endpoint", self.idle_daemon(), "--yes", "--min-age", "0s")
+        self.assertEqual(self.tree(), {})
+
+    def idle_daemon(self):
+        daemon = Daemon().start()
+        self.addCleanup(daemon.remove)
+        return f"http://127.0.0.1:{daemon.port}"
+
     def test_purge_empties_the_trash(self):
         self.checkpoint(7)
         self.file("shared")
