@@ -168,8 +168,12 @@ class Neighbours:
         self.watched[what] = (read, value)
 
     def _watch_files(self, *prefixes: str) -> None:
+        """The neighbours start without submission records, which the daemon adds in the background."""
+        def read(prefix: str) -> dict[str, bytes]:
+            return {name: content for name, content in self.directory.read(prefix).items() if "/blob_holdfast-" not in name}
+
         for prefix in prefixes:
-            self.watch(f"files in {prefix}", partial(self.directory.read, prefix))
+            self.watch(f"files in {prefix}", partial(read, prefix))
 
     def _clusters(self, digit: str) -> list[tuple[str, str]]:
         """(cluster, job ID). The last digit keeps the jobs of different HA services apart."""
