@@ -16,7 +16,6 @@
 #include "store/events.h"
 #include "store/value.h"
 
-#include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -99,17 +98,19 @@ static bool is_jobmanager(struct hf_bytes holder)
 static struct life life_of(const struct hf_recorder *r, const struct hf_listed_job *job)
 {
     const struct hf_keyspace ks = state_of(r);
-    char key[HF_KEY_SIZE_MAX + 1];
+    char checkpoints[HF_JOB_ID_SIZE + sizeof "/jobs//checkpoints/"];
     struct hf_leader_info leader;
-    struct hf_entry newest;
+    struct hf_walk walk;
 
     if (!hf_leader_get(ks, job->cluster, &leader) ||
         !is_jobmanager(HF_BYTES_OF_STRING(leader.holder)))
         return (struct life){.changed_ms = hf_events_leader_changed_ms(ks, job->cluster)};
-    snprintf(key, sizeof key, "%s/jobs/%s/checkpoints/%019" PRIu64, job->cluster, job->id,
-             job->after_newest - 1);
-    return (struct life){leader.granted_ms, true,
-                         hf_key_get(ks, key, &newest) && newest.create_revision > leader.fence};
+    struct life life = {.changed_ms = leader.granted_ms, .has_jobmanager = true};
+    snprintf(checkpoints, sizeof checkpoints, "/jobs/%s/checkpoints/", job->id);
+    hf_walk_init(&walk, ks, job->cluster, checkpoints);
+    while (!life.has_checkpointed && hf_walk_step(&walk))
+        life.has_checkpointed = walk.entry.create_revision > leader.fence;
+    return life;
 }
 
 /* 0: no election of a JobManager is recorded. */

@@ -38,6 +38,8 @@ struct hf_storage_dir {
     struct hf_newest_times results;
     /* The last time at which each cluster is known to have run on a service that was read. */
     struct hf_newest_times activity;
+    /* The time of the newest checkpoint object that no metadata references, by cluster and by stray_key. */
+    struct hf_newest_times stray_objects;
     /* The series and fencing token of each referenced checkpoint object. */
     struct hf_gc_refs writers;
     /* Clusters whose directory has an imported handle file that no metadata references, or
@@ -74,6 +76,7 @@ struct place {
     struct hf_bytes deployment;
     struct hf_bytes objects; /* the name of an object's directory */
     bool is_imported;        /* an object with the fencing token 0 */
+    bool is_of_application;  /* a JAR */
 };
 
 struct hf_storage_dir *hf_storage_dir_new(const struct hf_storage_dir_settings *settings)
@@ -112,6 +115,7 @@ void hf_storage_dir_free(struct hf_storage_dir *dir)
     hf_gc_refs_release(&dir->imported_objects);
     hf_newest_times_release(&dir->results);
     hf_newest_times_release(&dir->activity);
+    hf_newest_times_release(&dir->stray_objects);
     hf_gc_refs_release(&dir->writers);
     hf_gc_refs_release(&dir->imported);
     hf_gc_refs_release(&dir->with_other_job);
@@ -298,6 +302,8 @@ static struct place place_parse(const struct hf_gc_file *file)
         rest = results;
     place.name = take_last(&rest);
     struct hf_bytes blob = place.name;
+    struct hf_bytes above = rest;
+    const struct hf_bytes directory = take_last(&above);
     if (is_store) {
         place.form = is_result(place.name, &place.id) ? FORM_RESULT : FORM_FOREIGN;
     } else if (place.name.size > 0 &&
@@ -309,6 +315,8 @@ static struct place place_parse(const struct hf_gc_file *file)
     } else if (take_prefix(&blob, "blob_") && is_blobs(take_last(&rest), &place.id) &&
                hf_bytes_equal(take_last(&rest), HF_BYTES_OF_STRING("blob"))) {
         place.form = FORM_BLOB;
+        place.is_of_application =
+            hf_bytes_start_with(directory, HF_BYTES_OF_STRING("application_"));
     }
     place.cluster = rest;
     if (rest.size == 0)
@@ -398,12 +406,47 @@ enum hf_status hf_storage_dir_activity(struct hf_storage_dir *dir, struct hf_byt
     return HF_OK;
 }
 
+/* Identifies a job of a cluster. */
+static struct hf_gc_ref stray_key(struct hf_bytes cluster, struct hf_bytes job)
+{
+    char text[HF_GC_JOB_SIZE + sizeof(struct hf_gc_ref)];
+    const struct hf_gc_ref ref = hf_gc_ref_of(cluster);
+
+    memcpy(text, job.data + job.size - HF_GC_JOB_SIZE, HF_GC_JOB_SIZE);
+    memcpy(text + HF_GC_JOB_SIZE, &ref, sizeof ref);
+    return hf_gc_ref_of((struct hf_bytes){(const uint8_t *)text, sizeof text});
+}
+
+static bool note_stray_object(struct hf_storage_dir *dir, const struct place *place, uint64_t ms)
+{
+    const struct hf_gc_ref key = stray_key(place->cluster, place->objects);
+
+    return hf_newest_times_raise(&dir->stray_objects, place->cluster, ms) &&
+           hf_newest_times_raise(&dir->stray_objects,
+                                 (struct hf_bytes){(const uint8_t *)&key, sizeof key}, ms);
+}
+
+/* Of the jobs that may use a JAR. That is any job of the cluster for the JAR of an application. */
+static uint64_t stray_object_ms(const struct hf_storage_dir *dir, const struct place *jar)
+{
+    const struct hf_gc_ref key = stray_key(jar->cluster, jar->id);
+
+    return hf_newest_times_get(&dir->stray_objects,
+                               jar->is_of_application
+                                   ? jar->cluster
+                                   : (struct hf_bytes){(const uint8_t *)&key, sizeof key});
+}
+
 enum hf_status hf_storage_dir_show_time(struct hf_storage_dir *dir, const struct hf_gc_file *file)
 {
     const struct place place = place_parse(file);
 
-    if (!is_named(dir, &place) || place.is_imported)
+    if (place.is_imported)
         return HF_OK;
+    if (!is_named(dir, &place))
+        return place.form != FORM_OBJECT || note_stray_object(dir, &place, file->modified_ms)
+                   ? HF_OK
+                   : HF_NO_MEMORY;
     if (!hf_newest_times_raise(&dir->activity, place.cluster, file->modified_ms))
         return HF_NO_MEMORY;
     return place.form == FORM_OBJECT
@@ -561,10 +604,14 @@ static bool may_be_of_later_service(const struct hf_storage_dir *dir, const stru
     const bool is_of_job = place->form == FORM_OBJECT
                                ? !hf_gc_refs_has(&dir->writers, hf_storage_dir_writer(place->name))
                                : place->form == FORM_BLOB && place->id.size > 0;
+    /* The job of a later checkpoint object can use earlier JARs. */
+    const uint64_t object_ms =
+        is_of_job && place->form == FORM_BLOB ? stray_object_ms(dir, place) : 0;
 
     return is_of_job && !dir->settings.sole && !is_ended(dir, place->cluster) &&
            !hf_gc_refs_has(&dir->alive, place->cluster) &&
-           modified_ms > hf_newest_times_get(&dir->activity, place->cluster) &&
+           (object_ms > modified_ms ? object_ms : modified_ms) >
+               hf_newest_times_get(&dir->activity, place->cluster) &&
            !HF_MUTANT(leftovers_ignore_later_services);
 }
 

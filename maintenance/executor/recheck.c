@@ -170,6 +170,8 @@ static enum hf_status reload(struct hf_recheck *r, struct hf_error *err)
 
 static const struct hf_root unknown_job =
     {.uri = "", .source = HF_SOURCE_STORAGE, .cluster = "", .job = "", .lender = "", .object = ""};
+static const struct hf_root unread_daemon =
+    {.uri = "", .source = "", .cluster = "", .job = "", .lender = "", .object = ""};
 
 enum hf_status hf_recheck_file(struct hf_recheck *r, const char *path, struct hf_need *out,
                                struct hf_error *err)
@@ -191,14 +193,16 @@ enum hf_status hf_recheck_file(struct hf_recheck *r, const char *path, struct hf
         if (status != HF_OK)
             return status;
         *out = hf_stored_roots_find(r->stored, r->uri, path, NULL);
-        const char *unread =
-            hf_stored_roots_holder(r->stored, path) != NULL
-                ? "its job has the submission record of a daemon that was not read. Name that "
-                  "daemon, or remove "
-                  "the record with `holdfast gc run --ha-folder DIR --holdfast --ended-cluster ID`"
-                : hf_stored_roots_unread(r->stored);
-        if (out->kind == HF_NOT_NEEDED && unread != NULL && r->is_for_trash &&
-            hf_gc_is_metadata(path))
+        const char *unread = hf_stored_roots_unread(r->stored);
+        const bool may_be_needed =
+            out->kind == HF_NOT_NEEDED && r->is_for_trash && hf_gc_is_metadata(path);
+        if (may_be_needed && hf_stored_roots_holder(r->stored, path) != NULL)
+            *out = (struct hf_need){HF_NEED_UNKNOWN, &unread_daemon,
+                                    "its job has the submission record of a daemon that was not "
+                                    "read. Name that daemon, or "
+                                    "remove the record with `holdfast gc run --ha-folder DIR "
+                                    "--holdfast --ended-cluster ID`"};
+        else if (may_be_needed && unread != NULL)
             *out = (struct hf_need){HF_NEED_UNKNOWN, &unknown_job, unread};
     }
     const char *objection = out->kind == HF_NOT_NEEDED && r->sources.objection != NULL

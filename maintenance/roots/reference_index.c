@@ -628,7 +628,8 @@ const char *hf_need_text(const struct hf_need *need, char *out, size_t size)
                  "it may be needed by a checkpoint that cannot be read: %s. Make it readable, or "
                  "delete it if it is no longer needed",
                  need->cause);
-    else if (hf_borrower_daemon(need->root->uri, (char[HF_BORROWER_ID_SIZE]){0}) != NULL)
+    else if (need->root->source[0] == '\0' ||
+             hf_borrower_daemon(need->root->uri, (char[HF_BORROWER_ID_SIZE]){0}) != NULL)
         snprintf(out, size, "it may be needed: %s", need->cause);
     else if (need->root->kind == HF_ROOT_BORROWER)
         snprintf(out, size,

@@ -3,6 +3,7 @@
 #include "base/memory.h"
 #include "base/mutant.h"
 #include "gc/formats/ha_files.h"
+#include "gc/formats/submission_record.h"
 #include "gc/paths.h"
 #include "maintenance/storage/concurrent.h"
 #include "maintenance/storage/file_source.h"
@@ -161,12 +162,38 @@ static enum hf_status check_stray_graph(void *arg, size_t index, struct hf_error
     return status == HF_NOT_FOUND ? HF_OK : hf_error_set(err, status, "%s", why.text);
 }
 
+static enum hf_status on_encoded(void *arg, const struct hf_gc_entry *entry)
+{
+    const struct scan *s = arg;
+    const struct hf_gc_file file = file_of(entry);
+
+    return !is_own(entry) && strstr(entry->path, "/" HF_SUBMISSION_RECORD_PREFIX) != NULL
+               ? hf_storage_dir_show(s->dir, &file)
+               : HF_OK;
+}
+
+/* The submission records are beside the JARs, below the percent-encoded path. A denied prefix is outside the search. */
+static enum hf_status scan_encoded(struct scan *s, struct hf_error *err)
+{
+    char encoded[HF_GC_FILES_PATH_MAX];
+    struct hf_error why = {0};
+
+    if (!hf_ha_encoded_storage(s->root, encoded, sizeof encoded))
+        return HF_OK;
+    const enum hf_status status = s->files->ops->list(s->files, encoded, true, on_encoded, s, &why);
+    return status == HF_OK || status == HF_NOT_FOUND || status == HF_FORBIDDEN
+               ? HF_OK
+               : hf_error_set(err, status, "%s", why.text);
+}
+
 enum hf_status hf_leftovers_scan(struct hf_storage_dir *dir, struct hf_gc_files *files,
                                  const char *root, struct hf_error *err)
 {
     struct scan s = {.dir = dir, .files = files, .root = root};
 
     enum hf_status status = files->ops->list(files, root, true, on_shown, &s, err);
+    if (status == HF_OK)
+        status = scan_encoded(&s, err);
     if (status == HF_OK)
         status = hf_concurrent_each(s.referenced.count, check_referenced, &s, err);
     for (size_t i = 0; status == HF_OK && i < s.referenced.count; i++) {

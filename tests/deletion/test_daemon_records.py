@@ -97,6 +97,9 @@ class DaemonRecords(WithRecords):
         self.wait_for_records()
         self.assertEqual([each.endswith("-00000000") for each in self.records(store="*")], [True], "the original's JobManager may start again")
         job.complete(2)
+        self.daemon.run_timers(11, rounds=2)
+        job.complete(3)  # subsumes the checkpoint that the daemon has listed
+        self.daemon.run_timers(9)
         self.wait_for_records()
         self.assertEqual([each.endswith("-00000000") for each in self.records(store="*")], [False])
         job.suspend()

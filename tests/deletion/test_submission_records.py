@@ -195,6 +195,28 @@ class SubmissionRecords(WithRecords):
                 self.prepare("clusters", "delete", "blue", "--with-files", "--unclaimed", "--yes")
                 self.assert_deleted(*files)
 
+    def test_a_record_in_the_encoded_directory_keeps_the_checkpoint_objects_of_its_cluster(self):
+        for storage in ({}, {"in_bucket": True}):
+            self.sandbox.reset({}, **storage)
+            with mock.patch.object(self.storage, "ha_directory", f"{self.storage.root}/h%20a"):
+                self.record("blue", JOB_A)
+            with mock.patch.object(self.storage, "ha_directory", f"{self.storage.root}/h a"):
+                object_ = self.object_file(JOB_A, "ba9876543210-1", self.checkpoint(f"{self.cp1}/{JOB_A}", 2))
+                self.later(lambda: self.commit(PluginJob(self, "blue", JOB_B, self.cp2)))
+            self.clock.advance(wall=40 * DAY)
+            self.prune()
+            self.assert_exist(object_)
+
+    def test_the_later_checkpoint_objects_of_a_cluster_keep_its_jars_without_a_record(self):
+        for storage in ({}, {"in_bucket": True}):
+            self.sandbox.reset({}, **storage)
+            jars = self.jar("blue", f"job_{JOB_A}"), self.jar("blue", f"application_{JOB_C}")
+            self.later(self.cancelled_job)
+            object_ = self.later(lambda: self.object_file(JOB_A, "ba9876543210-1", self.checkpoint(f"{self.cp1}/{JOB_A}", 2)))
+            self.clock.advance(wall=40 * DAY)
+            self.prune()
+            self.assert_exist(object_, *jars)
+
     def test_a_record_without_checkpoint_objects_keeps_each_checkpoint_of_its_job(self):
         for storage in ({}, {"in_bucket": True}):
             self.sandbox.reset({}, **storage)
