@@ -267,8 +267,8 @@ static bool job_is_wanted(struct hf_job_table *table, const struct hf_listed_job
     const struct hf_recorder *r = recorder_of(table);
     struct hf_cluster_info info;
 
-    (void)known;
-    return listed->kind == HF_SOURCE_PLUGIN && cluster_read(r, listed->cluster, &info) &&
+    return listed->kind == HF_SOURCE_PLUGIN &&
+           (known != NULL || cluster_read(r, listed->cluster, &info)) &&
            (listed->graph_revision != 0 || !life_of(r, listed).has_jobmanager);
 }
 
