@@ -33,6 +33,10 @@ class DaemonRetention(Retention):
         require(report["measurement"] or report["error"], self.explain("the daemon has not measured"))
         return report
 
+    def remove_ha_files(self):
+        """The submission record of a job that the store lacks would keep the job beyond the wait."""
+        shutil.rmtree(self.storage.ha_directory, ignore_errors=True)
+
     def trash(self):
         return sorted(path for path in self.storage.snapshot() if "/.holdfast/trash/" in path)
 
@@ -90,6 +94,8 @@ class DaemonRetention(Retention):
         self.ended(self.cp1, days=0)
         PluginJob(self, "blue", JOB_B, self.cp2).complete(1)
         self.savepoint("savepoint-aaaaaa-0123456789ab")
+        self.daemon.run_timers(21, rounds=2)  # writes the job's submission record
+        self.storage.snapshot()
         self.sandbox.restart_daemon({"usage.directories": f"{self.storage.root}, {self.sandbox.work}/missing", "usage.interval": "1min"})
         self.assertEqual([each["measurement"] for each in self.daemon.get("/v1/usage")["directories"]], [None, None])
         self.assertNotIn(b"\nholdfast_usage_bytes{", self.daemon.get("/metrics"))
@@ -125,6 +131,7 @@ class DaemonRetention(Retention):
             self.clock.advance(wall=40 * DAY)
             self.prepare("restore", backup, "--to", restored)
             self.configure({"store": store})
+            self.remove_ha_files()
             self.clock.advance(wall=29 * DAY)
             report = self.turn()
             self.assert_intact(suspended)
@@ -172,7 +179,7 @@ class DaemonRetention(Retention):
             self.turn()
             self.configure({"store": copy})
             self.sandbox.restart_daemon()
-            shutil.rmtree(self.storage.ha_directory, ignore_errors=True)  # the job's submission record would keep it for longer
+            self.remove_ha_files()
             self.assert_waits_for_one_period(suspended)
             self.assertEqual(len([path for path in self.storage.snapshot() if "/.holdfast/progress/" in path]), 1)
 
