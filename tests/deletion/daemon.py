@@ -168,6 +168,15 @@ class Daemon(HaStore):
             self._clock.advance(monotonic=seconds)
             self._wait_until_idle()
 
+    def flush(self) -> None:
+        """This route responds after the daemon's own earlier writes are durable."""
+        self.get("/v1/roots")
+
+    def record_use(self) -> None:
+        """Lets the daemon store its time of use."""
+        self.run_timers(61)
+        self.flush()
+
     def _has_running_worker(self) -> bool:
         """No route shows that the mirror lists the jobs."""
         assert self._process

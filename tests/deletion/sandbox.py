@@ -123,8 +123,7 @@ class Sandbox:
     def reconfigure_daemon(self, changed_settings: Mapping[str, str]) -> None:
         """As restart_daemon(), but a daemon without a retention first records its use, so that a jump of the clock is no outage."""
         if "usage.interval" not in self.daemon.settings:
-            self.daemon.run_timers(61)
-            self.daemon.get("/v1/roots")  # responds after all earlier writes are durable
+            self.daemon.record_use()
         self.restart_daemon(changed_settings)
 
     def quorum(self, door: bool) -> str:

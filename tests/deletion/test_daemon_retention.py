@@ -143,6 +143,7 @@ class DaemonRetention(Retention):
     def copy_store(self):
         """Returns the `store` setting of a copy of the daemon's metadata store, as a volume snapshot would have it."""
         copy = f"{self.sandbox.work}/copy"
+        self.daemon.flush()
         self.daemon.send_signal(signal.SIGSTOP)
         shutil.copytree(f"{self.sandbox.work}/store", copy, ignore=shutil.ignore_patterns("tmp"))
         self.daemon.send_signal(signal.SIGCONT)
@@ -215,7 +216,7 @@ class DaemonRetention(Retention):
 
     def lead_for_an_hour(self):
         self.clock.advance(wall=HOUR)
-        self.daemon.run_timers(61)
+        self.daemon.record_use()
 
     def restored_backup(self):
         backup, restored = f"{self.sandbox.work}/backup", f"file://{self.sandbox.work}/restored"
