@@ -113,7 +113,8 @@ def _is_obsolete_record(world: World, actor: Actor, path: str, after: Snapshot) 
     own = f"{directory}/blob_holdfast-{world.daemon.get('/v1/status')['store_id']}-"
     if actor.name.startswith("undo of import"):
         return path.startswith(own) and not any(store == "holdfast" and directory.endswith(f"/{cluster}/blob/job_{job_id}") for store, cluster, job_id, _ in after.jobs)
-    return actor.name in ("the daemon", "a former leader") and any(each.startswith(own) for each in after.files)
+    is_reserved = path.endswith("-00000000") and not path.startswith(own)  # by another store's import or restore
+    return actor.name in ("the daemon", "a former leader") and not is_reserved and any(each.startswith(own) for each in after.files)
 
 
 def check(world: World, actor: Actor, before: Snapshot, change: Change) -> None:
