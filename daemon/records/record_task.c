@@ -2,9 +2,8 @@
 
 #include "base/memory.h"
 #include "daemon/tasks/cluster_rules.h"
+#include "daemon/tasks/slot_storages.h"
 #include "maintenance/sources/job_graph.h"
-
-enum { OPEN_STORAGES_MAX = 2 }; /* that a slot keeps between tasks */
 
 void hf_record_order_wire(struct hf_wire *w, struct hf_record_job *job, struct hf_bytes *graph)
 {
@@ -19,31 +18,21 @@ void hf_record_order_wire(struct hf_wire *w, struct hf_record_job *job, struct h
 static void record_run(struct hf_slot *slot, struct hf_wire *request, struct hf_wire *w)
 {
     struct hf_record_result result = {.is_missing = false};
-    struct hf_record_job job = {.storages = slot->state};
+    struct hf_record_job job = {.storages = hf_slot_storages(slot)};
     hf_auto_free char *restore_path = NULL;
     struct hf_bytes graph = {0};
 
-    if (job.storages == NULL)
-        slot->state = job.storages = hf_calloc(1, sizeof *job.storages);
     hf_record_order_wire(request, &job, &graph);
     const struct hf_confinement confinement = hf_cluster_rules_read(request);
     if (job.storages == NULL || !hf_wire_is_good(request) ||
         !hf_restore_path_of_graph(graph, &restore_path))
         return;
-    job.storages->config = slot->config;
     job.restore_path = restore_path;
     hf_confinement_set(&confinement);
     result.error.status = hf_record_files_write(&job, &result.is_missing, &result.error);
     hf_confinement_set(NULL);
-    hf_files_by_uri_trim(job.storages, OPEN_STORAGES_MAX);
+    hf_slot_storages_trim(slot);
     HF_WIRE(w, result);
-}
-
-static void storages_free(struct hf_slot *slot)
-{
-    if (slot->state != NULL)
-        hf_files_by_uri_release(slot->state);
-    hf_free(slot->state);
 }
 
 const struct hf_task_kind hf_record_kind = {.name = "records",
@@ -52,4 +41,4 @@ const struct hf_task_kind hf_record_kind = {.name = "records",
                                             .retry_ms = 10 * 1000,
                                             .retry_max_ms = 3600 * 1000,
                                             .run = record_run,
-                                            .release = storages_free};
+                                            .release = hf_slot_storages_free};

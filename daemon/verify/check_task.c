@@ -2,11 +2,10 @@
 
 #include "base/memory.h"
 #include "daemon/tasks/cluster_rules.h"
+#include "daemon/tasks/slot_storages.h"
 #include "maintenance/sources/job_result.h"
 
 #include <string.h>
-
-enum { OPEN_STORAGES_MAX = 2 }; /* that a slot keeps between attempts */
 
 static void history_wire(struct hf_wire *w, struct hf_job_history *history)
 {
@@ -123,13 +122,10 @@ static void check_run(struct hf_slot *slot, struct hf_wire *request, struct hf_w
     struct hf_job_verdict verdict = {0};
     struct hf_check_order order = {.job = &job, .history = &history};
 
-    if (slot->state == NULL)
-        slot->state = hf_calloc(1, sizeof(struct hf_files_by_uri));
-    struct hf_files_by_uri *places = slot->state;
+    struct hf_files_by_uri *places = hf_slot_storages(slot);
     hf_check_order_wire(request, &order);
     const struct hf_confinement confinement = hf_cluster_rules_read(request);
     if (places != NULL && hf_wire_is_good(request)) {
-        places->config = slot->config;
         if (order.payload.blob[0] != '\0' && job.recovery.obstacle.status == HF_OK)
             graph_take(&order, &job.recovery);
         hf_confinement_set(&confinement);
@@ -140,20 +136,12 @@ static void check_run(struct hf_slot *slot, struct hf_wire *request, struct hf_w
             hf_job_verdict_set(&verdict, HF_NOT_CHECKED, "the job has ended");
         hf_confinement_set(NULL);
         hf_check_result_wire(result, &history, &verdict, &end);
-        if (places->count > OPEN_STORAGES_MAX)
-            hf_files_by_uri_release(places);
+        hf_slot_storages_trim(slot);
     }
     json_decref(order.result_stores);
     hf_job_recovery_release(&job.recovery);
     hf_job_history_release(&history);
     hf_job_verdict_release(&verdict);
-}
-
-static void places_free(struct hf_slot *slot)
-{
-    if (slot->state != NULL)
-        hf_files_by_uri_release(slot->state);
-    hf_free(slot->state);
 }
 
 const struct hf_task_kind hf_verify_kind = {.name = "verify",
@@ -162,4 +150,4 @@ const struct hf_task_kind hf_verify_kind = {.name = "verify",
                                             .retry_ms = 1000,
                                             .retry_max_ms = 60 * 1000,
                                             .run = check_run,
-                                            .release = places_free};
+                                            .release = hf_slot_storages_free};
