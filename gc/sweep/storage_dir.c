@@ -10,6 +10,7 @@
 
 #include "base/memory.h"
 #include "base/mutant.h"
+#include "base/text.h"
 #include "gc/paths.h"
 #include "gc/sweep/job_results.h"
 
@@ -51,6 +52,7 @@ struct hf_storage_dir {
     struct hf_gc_refs with_other_store;
     /* Metadata of an unknown cluster was not understood: it may name any file. */
     bool all_unreadable;
+    bool misses_records;
 };
 
 /* What Flink keeps where: a payload of HA metadata (STATE), a file of the BLOB server
@@ -454,6 +456,24 @@ enum hf_status hf_storage_dir_show_time(struct hf_storage_dir *dir, const struct
                : HF_OK;
 }
 
+/* Flink percent-encodes the cluster ID in the path of the JARs, but not in that of the checkpoint objects. */
+static enum hf_status note_other_store(struct hf_storage_dir *dir, struct hf_bytes cluster)
+{
+    hf_auto_free char *plain = hf_strndup(cluster.data, cluster.size);
+
+    if (plain == NULL)
+        return HF_NO_MEMORY;
+    hf_percent_decode(plain, "/");
+    const enum hf_status status = hf_gc_refs_add(&dir->with_other_store, cluster);
+    return status == HF_OK ? hf_gc_refs_add(&dir->with_other_store, HF_BYTES_OF_STRING(plain))
+                           : status;
+}
+
+void hf_storage_dir_miss_records(struct hf_storage_dir *dir)
+{
+    dir->misses_records = true;
+}
+
 enum hf_status hf_storage_dir_show(struct hf_storage_dir *dir, const struct hf_gc_file *file)
 {
     struct place place = place_find(dir, file);
@@ -461,7 +481,7 @@ enum hf_status hf_storage_dir_show(struct hf_storage_dir *dir, const struct hf_g
     if (place.form == FORM_RESULT)
         return hf_job_results_note(&dir->results, place.deployment, file->modified_ms);
     if (record_of(dir, &place) == HF_FOREIGN_RECORD)
-        return hf_gc_refs_add(&dir->with_other_store, place.cluster);
+        return note_other_store(dir, place.cluster);
     if (!is_named(dir, &place))
         return HF_OK;
     if (place.is_imported && !HF_MUTANT(leftovers_trust_imported_objects))
@@ -538,6 +558,8 @@ static enum hf_gc_reason object_certainty(const struct hf_storage_dir *dir,
     if (hf_gc_reason_verdict(sure) != HF_GC_DELETE)
         return sure;
     bool is_vouched_for = s->sole || sure == HF_GC_HA_ENDED;
+    if (dir->misses_records && !is_vouched_for)
+        return HF_GC_HA_UNREADABLE;
     if ((s->omits_objects || !(s->lists_objects || is_vouched_for)) &&
         !HF_MUTANT(leftovers_assume_listed_objects))
         return HF_GC_HA_NO_OBJECTS;

@@ -172,7 +172,7 @@ static enum hf_status on_encoded(void *arg, const struct hf_gc_entry *entry)
                : HF_OK;
 }
 
-/* The submission records are beside the JARs, below the percent-encoded path. A denied prefix is outside the search. */
+/* The submission records are beside the JARs, below the percent-encoded path. */
 static enum hf_status scan_encoded(struct scan *s, struct hf_error *err)
 {
     char encoded[HF_GC_FILES_PATH_MAX];
@@ -181,6 +181,8 @@ static enum hf_status scan_encoded(struct scan *s, struct hf_error *err)
     if (!hf_ha_encoded_storage(s->root, encoded, sizeof encoded))
         return HF_OK;
     const enum hf_status status = s->files->ops->list(s->files, encoded, true, on_encoded, s, &why);
+    if (status == HF_FORBIDDEN)
+        hf_storage_dir_miss_records(s->dir);
     return status == HF_OK || status == HF_NOT_FOUND || status == HF_FORBIDDEN
                ? HF_OK
                : hf_error_set(err, status, "%s", why.text);
