@@ -90,6 +90,8 @@ static enum hf_status check_unexplained(const struct hf_deletion_request *reques
     enum hf_status status =
         hf_stored_roots_search(evidence->stored, request->target->uri, HF_STORED_JOB, err);
     const char *cluster = hf_stored_roots_pointer(evidence->stored, request->uri);
+    if (cluster == NULL)
+        cluster = hf_stored_roots_rival(evidence->stored, request->uri);
     const char *unread = hf_text_or(hf_stored_roots_unread(evidence->stored),
                                     hf_stored_roots_unfollowed(evidence->stored, request->job));
     if (status != HF_OK || (cluster == NULL && (unread == NULL || is_listed ||

@@ -153,6 +153,13 @@ void hf_stored_roots_locate(struct hf_stored_roots *stored, const char *director
     explain_directory(stored, jars);
 }
 
+/* Identifies the cluster's directory by its JARs. A plugin up to 0.7.0 has no other HA file. */
+static bool jars_key(struct hf_bytes directory, char out[HF_GC_FILES_PATH_MAX + 8])
+{
+    memcpy(out, "jars ", strlen("jars "));
+    return directory.size > 0 && hf_location_spell(directory, out + strlen("jars "));
+}
+
 /* Clusters of different HA services often have the same ID, such as "default". */
 static bool is_in_own_directory(const struct hf_stored_roots *stored, const struct hf_ha_path *ha)
 {
@@ -231,6 +238,10 @@ void hf_stored_ha_explain(struct hf_stored_roots *stored, const struct hf_root *
     if (root->kind == HF_ROOT_FILES &&
         strncmp(hf_location_name(root->uri), "checkpoints_", 12) == 0)
         explain(stored, "objects", root->cluster, root->job);
+    char jars[HF_GC_FILES_PATH_MAX + 8];
+    if (root->kind == HF_ROOT_FILES && strstr(root->uri, "/blob/job_") != NULL &&
+        jars_key(parse(root->uri).directory, jars))
+        (void)!hf_gc_refs_add(&stored->explained, HF_BYTES_OF_STRING(jars));
     const char *file = root->kind == HF_ROOT_HANDLE ? root->uri : root->object;
     explain_directory(stored, file);
     note_last_file(stored, root, root->job, file);
@@ -303,17 +314,28 @@ static bool is_job_explained(const struct hf_stored_roots *stored, const struct 
             is_in_own_directory(stored, ha));
 }
 
-/* The plugin replaces the record when it starts a job. With Flink's own HA, the record is a leftover. */
-static bool runs_on_source(const struct hf_stored_roots *stored, const struct hf_ha_path *ha)
+bool hf_ha_path_is_of_running_job(const struct hf_stored_roots *stored, const struct hf_ha_path *ha)
 {
+    char jars[HF_GC_FILES_PATH_MAX + 8];
+
     return is_explained(stored, "led", ha->cluster, ha->job) &&
-           is_explained(stored, "located", ha->cluster, "") &&
-           is_cluster_explained(stored, "led", ha);
+           (is_explained(stored, "located", ha->cluster, "")
+                ? is_in_own_directory(stored, ha)
+                : jars_key(ha->directory, jars) &&
+                      hf_gc_refs_has(&stored->explained, HF_BYTES_OF_STRING(jars)));
 }
 
 bool hf_ha_path_is_unexplained(const struct hf_stored_roots *stored, const struct hf_ha_path *ha)
 {
-    if (stored->reads_ha && ha->is_foreign && !runs_on_source(stored, ha))
+    char writer[HF_HA_NAME_SIZE];
+
+    /* A running job has written more checkpoint objects since its source was read. */
+    if (ha->kind == HF_HA_PATH_OBJECTS && ha->is_foreign &&
+        hf_ha_path_is_of_running_job(stored, ha) &&
+        is_explained(stored, "writer", ha->job, writer_of(ha->name, writer)))
+        return false;
+    if (stored->reads_ha && ha->is_foreign &&
+        !(HF_MUTANT(running_job_dismisses_records) && hf_ha_path_is_of_running_job(stored, ha)))
         return !is_explained(stored, "file", "", ha->name);
     return stored->reads_ha && ha->kind != HF_HA_PATH_OTHER &&
            (may_be_of_lost_job(stored, ha) || !is_cluster_explained(stored, "running", ha) ||

@@ -55,6 +55,9 @@ bool hf_ha_path_date(struct hf_stored_roots *stored, const char *uri, struct hf_
 bool hf_ha_path_is_unexplained(const struct hf_stored_roots *stored, const struct hf_ha_path *ha);
 
 bool hf_ha_path_is_of_listed_job(const struct hf_stored_roots *stored, const struct hf_ha_path *ha);
+/* Whether a source runs the job in this cluster's directory. */
+bool hf_ha_path_is_of_running_job(const struct hf_stored_roots *stored,
+                                  const struct hf_ha_path *ha);
 bool hf_ha_path_is_of_listed_cluster(const struct hf_stored_roots *stored,
                                      const struct hf_ha_path *ha);
 /* Whether a source shows the cluster running, lists the job, or has recorded its end. */

@@ -127,13 +127,21 @@ static enum hf_status read_pointer(struct hf_stored_roots *stored, const char *u
     return HF_OK;
 }
 
+/* The other store may be lost, so its record must not stop the routine cleanup of a job that runs on a named source. */
+static bool is_rival(const struct hf_stored_roots *stored, const struct hf_ha_path *ha)
+{
+    return ha->record == HF_FOREIGN_RECORD && hf_ha_path_is_of_running_job(stored, ha);
+}
+
 static enum hf_status keep_job(struct hf_stored_roots *stored, const char *job,
                                const struct hf_ha_path *ha)
 {
     char shown[4 * HF_HA_NAME_SIZE];
     json_auto_t *name = json_string(hf_text_show(ha->cluster, shown, sizeof shown));
 
-    if ((ha->record == HF_FOREIGN_RECORD &&
+    if (is_rival(stored, ha) && strcmp(job, ha->job) == 0)
+        return json_object_set(stored->rivals, job, name) == 0 ? HF_OK : HF_NO_MEMORY;
+    if ((ha->record == HF_FOREIGN_RECORD && !is_rival(stored, ha) &&
          json_object_set(stored->recorded, ha->job, name) != 0) ||
         (ha->kind == HF_HA_PATH_OBJECTS &&
          json_object_set(stored->with_objects, ha->job, json_true()) != 0))
@@ -401,7 +409,8 @@ static enum hf_status read_file(struct hf_stored_roots *stored, const char *uri,
         (ha.kind != HF_HA_PATH_JOB_GRAPH && owner[0] != '\0' &&
          !note_retainer(stored, uri, directory, owner)))
         return HF_NO_MEMORY;
-    return owner[0] != '\0' && stored->options.scope_count == 0
+    return owner[0] != '\0' && stored->options.scope_count == 0 &&
+                   !(is_rival(stored, &ha) && strcmp(owner, ha.job) == 0)
                ? keep_job(stored, owner, &ha)
                : keep_snapshot(stored, directory, ha.cluster);
 }
@@ -424,8 +433,8 @@ static enum hf_status on_object(void *arg, const struct hf_gc_entry *entry)
 }
 
 /* The search has left out the checkpoint objects that a source with the same cluster ID seemed to explain. */
-static enum hf_status read_foreign_objects(struct hf_stored_roots *stored,
-                                           const struct hf_ha_path *record, bool is_required)
+static enum hf_status read_foreign_objects(struct hf_stored_roots *stored, const char *cluster,
+                                           const char *job, bool is_required)
 {
     json_auto_t *uris = json_array();
     struct objects objects = {.uris = uris};
@@ -434,8 +443,7 @@ static enum hf_status read_foreign_objects(struct hf_stored_roots *stored,
     struct hf_error why = {0};
     enum hf_status status = HF_OK;
 
-    snprintf(objects.directory, sizeof objects.directory, "%.*s/checkpoints_%s",
-             (int)record->directory.size, (const char *)record->directory.data, record->job);
+    snprintf(objects.directory, sizeof objects.directory, "%.4000s/checkpoints_%s", cluster, job);
     why.status = hf_files_by_uri_find_to_list(stored->options.storages, objects.directory, &files,
                                               path, &why);
     if (why.status == HF_OK)
@@ -463,10 +471,18 @@ static enum hf_status read_task(void *arg, size_t index, struct hf_error *err)
     const struct reading *r = arg;
     const struct hf_ha_path ha = hf_ha_path_of(r->stored, r->uris[index]);
     enum hf_status status = read_file(r->stored, r->uris[index], ha, r->are_required);
+    char cluster[HF_GC_FILES_PATH_MAX];
 
     if (status == HF_OK && ha.record == HF_FOREIGN_RECORD &&
-        hf_ha_path_is_of_known_cluster(r->stored, &ha) && hf_ha_path_is_unexplained(r->stored, &ha))
-        status = read_foreign_objects(r->stored, &ha, r->are_required);
+        hf_ha_path_is_unexplained(r->stored, &ha) &&
+        hf_bytes_text(ha.directory, cluster, sizeof cluster)) {
+        if (hf_ha_path_is_of_known_cluster(r->stored, &ha))
+            status = read_foreign_objects(r->stored, cluster, ha.job, r->are_required);
+        /* Flink percent-encodes only the path of the JARs. */
+        hf_percent_decode(cluster, "/");
+        if (status == HF_OK && strlen(cluster) != ha.directory.size)
+            status = read_foreign_objects(r->stored, cluster, ha.job, r->are_required);
+    }
     return status == HF_OK ? HF_OK : hf_error_set(err, HF_NO_MEMORY, "out of memory");
 }
 

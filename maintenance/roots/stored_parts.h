@@ -56,6 +56,8 @@ struct hf_stored_roots {
     /* {job ID: cluster ID} of the unexplained records of other stores, and {job ID: true} of the unexplained checkpoint objects. */
     json_t *recorded;
     json_t *with_objects;
+    /* As `recorded`, for the jobs that run on a source. */
+    json_t *rivals;
     /* Those of them that are a restore path, or a checkpoint of another job than the directory's. */
     json_t *borrowed;
     /* The restore paths of unexplained job graphs, as {job ID in the path: {URI: true}}. */

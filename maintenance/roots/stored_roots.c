@@ -42,6 +42,7 @@ struct hf_stored_roots *hf_stored_roots_new(const struct hf_stored_options *opti
     stored->ends = json_object();
     stored->pointed = json_object();
     stored->recorded = json_object();
+    stored->rivals = json_object();
     stored->with_objects = json_object();
     stored->borrowed = json_object();
     stored->restored = json_object();
@@ -54,7 +55,7 @@ struct hf_stored_roots *hf_stored_roots_new(const struct hf_stored_options *opti
         stored->recorded != NULL && stored->with_objects != NULL && stored->borrowed != NULL &&
         stored->restored != NULL && stored->retained != NULL && stored->retainers != NULL &&
         stored->corrupt != NULL && stored->submitted != NULL && stored->starts != NULL &&
-        stored->ends != NULL)
+        stored->ends != NULL && stored->rivals != NULL)
         return stored;
     hf_stored_roots_free(stored);
     return NULL;
@@ -84,6 +85,7 @@ void hf_stored_roots_forget(struct hf_stored_roots *stored)
     json_object_clear(stored->starts);
     json_object_clear(stored->pointed);
     json_object_clear(stored->recorded);
+    json_object_clear(stored->rivals);
     json_object_clear(stored->with_objects);
     json_object_clear(stored->borrowed);
     json_object_clear(stored->restored);
@@ -113,6 +115,7 @@ void hf_stored_roots_free(struct hf_stored_roots *stored)
     json_decref(stored->ends);
     json_decref(stored->pointed);
     json_decref(stored->recorded);
+    json_decref(stored->rivals);
     json_decref(stored->with_objects);
     json_decref(stored->borrowed);
     json_decref(stored->restored);
@@ -545,7 +548,8 @@ static const char *cluster_in(const struct hf_stored_roots *stored, json_t *poin
     return NULL;
 }
 
-const char *hf_stored_roots_holder(const struct hf_stored_roots *stored, const char *path)
+static const char *holder_in(const struct hf_stored_roots *stored, const json_t *records,
+                             const char *path)
 {
     char job[HF_GC_JOB_SIZE + 1] = "";
     size_t at = strlen(path);
@@ -553,8 +557,18 @@ const char *hf_stored_roots_holder(const struct hf_stored_roots *stored, const c
     if (hf_gc_path_job(HF_BYTES_OF_STRING(path), &at) && !HF_MUTANT(record_holds_no_checkpoint))
         memcpy(job, path + at, HF_GC_JOB_SIZE);
     return json_object_get(stored->with_objects, job) == NULL
-               ? json_string_value(json_object_get(stored->recorded, job))
+               ? json_string_value(json_object_get(records, job))
                : NULL;
+}
+
+const char *hf_stored_roots_holder(const struct hf_stored_roots *stored, const char *path)
+{
+    return holder_in(stored, stored->recorded, path);
+}
+
+const char *hf_stored_roots_rival(const struct hf_stored_roots *stored, const char *path)
+{
+    return holder_in(stored, stored->rivals, path);
 }
 
 const char *hf_stored_roots_pointer(const struct hf_stored_roots *stored, const char *checkpoint)

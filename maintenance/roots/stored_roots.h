@@ -147,8 +147,10 @@ uint64_t hf_stored_roots_submitted_in_gap(const struct hf_stored_roots *stored);
 /* Whether JARs, a job graph or a checkpoint object from a gap were found. */
 bool hf_stored_roots_has_gap_files(const struct hf_stored_roots *stored);
 /* The ID of such a cluster that may retain any checkpoint in the job directory above `path`: it has the submission record of
- * another store, but no checkpoint objects, which plugins up to 0.7.0 do not write. NULL: none. */
+ * another store, but no checkpoint objects, which plugins up to 0.7.0 do not write. No source runs the job. NULL: none. */
 const char *hf_stored_roots_holder(const struct hf_stored_roots *stored, const char *path);
+/* The same for a job that a source runs. It counts only against a user's deletion of a checkpoint. */
+const char *hf_stored_roots_rival(const struct hf_stored_roots *stored, const char *path);
 /* The ID of such a cluster whose HA files point to this checkpoint's directory, or else of its holder. NULL: none. */
 const char *hf_stored_roots_pointer(const struct hf_stored_roots *stored, const char *checkpoint);
 /* Searches around the job's directory, even if another job's directory may not be read. HF_CONFLICT: such

@@ -13,7 +13,7 @@ enum hf_status hf_gc_discard_find_pointers(const struct hf_gc_target *target, ui
     struct hf_gc_needs *needs = target->needs;
     char uri[HF_GC_FILES_PATH_MAX];
 
-    *out = (struct hf_gc_pointers){NULL, NULL};
+    *out = (struct hf_gc_pointers){NULL, NULL, NULL};
     if (needs->stored == NULL)
         return HF_OK;
     enum hf_status status = hf_gc_path(uri, err, "%s/chk-%" PRIu64, needs->here.spelled, id);
@@ -24,6 +24,7 @@ enum hf_status hf_gc_discard_find_pointers(const struct hf_gc_target *target, ui
     if (status != HF_OK)
         return status;
     out->cluster = hf_stored_roots_pointer(needs->stored, uri);
+    out->rival = hf_stored_roots_rival(needs->stored, uri);
     out->unread =
         hf_text_or(hf_stored_roots_unread(needs->stored),
                    hf_stored_roots_unfollowed(needs->stored, hf_location_name(target->roots[0])));

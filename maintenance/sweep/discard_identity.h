@@ -11,6 +11,8 @@ struct hf_gc_pointers {
     const char *cluster;
     /* Why HA files that may point to it were not read. NULL: all were. */
     const char *unread;
+    /* See hf_stored_roots_rival. */
+    const char *rival;
 };
 /* Searches the storage, once for a target. *out is valid until the next search. */
 HF_MUST_USE enum hf_status hf_gc_discard_find_pointers(const struct hf_gc_target *target,
