@@ -297,6 +297,14 @@ static void service_recover(struct hf_service *service, struct hf_recover_query 
     hf_searches_start(d->searches, d->rpc, query);
 }
 
+static void service_submitted(struct hf_service *service, const char *cluster_path, const char *job)
+{
+    const struct hf_daemon *d = hf_daemon_of(service);
+
+    if (d->leads)
+        hf_recorder_submitted(d->recorder, cluster_path, job);
+}
+
 static void service_commit_refused(struct hf_service *service, const char *cluster_path,
                                    const char *job, const char *uri)
 {
@@ -356,6 +364,7 @@ const struct hf_service_ops hf_daemon_service_ops = {
     .verify_jobs = service_verify_jobs,
     .verify = service_verify,
     .recover = service_recover,
+    .submitted = service_submitted,
     .commit_refused = service_commit_refused,
     .mirror_hold = service_mirror_hold,
     .mirror_jobs = service_mirror_jobs,

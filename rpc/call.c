@@ -636,3 +636,16 @@ void hf_call_start(struct hf_call *call)
     else
         handler_run(call);
 }
+
+bool hf_call_agent_has(const struct hf_call *call, const char *text)
+{
+    const char *agent = call->req != NULL ? hf_http_header(call->req, "user-agent") : NULL;
+
+    return agent != NULL && strstr(agent, text) != NULL;
+}
+
+/* Without an access file there are no roles. */
+bool hf_call_is_of_plugin(const struct hf_call *call)
+{
+    return call->who.role == HF_ROLE_JOBMANAGER || hf_call_agent_has(call, "holdfast-flink");
+}

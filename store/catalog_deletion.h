@@ -50,6 +50,8 @@ void hf_deletion_files_delete(struct hf_keyspace ks, const char *id, struct hf_t
 /* Whether the trash entry is a deletion. If so, out_target receives its target. */
 bool hf_deletion_get(struct hf_keyspace ks, const char *cluster_path, const char *id,
                      char out_target[HF_DELETION_TARGET_SIZE]);
+/* Whether the trash entry was created by, or together with, a deletion that has such a note. */
+bool hf_deletion_has_files(struct hf_keyspace ks, const char *cluster_path, const char *id);
 /* The registration that the cluster has after the trash entry is restored. */
 bool hf_deletion_registration(struct hf_keyspace ks, const struct hf_cluster_ref *ref,
                               const char *id, struct hf_cluster_info *out);

@@ -5,16 +5,13 @@
 #include "base/metric.h"
 #include "base/mutant.h"
 #include "base/text.h"
+#include "daemon/gc/stored_gaps.h"
+#include "daemon/records/held_jobs.h"
 #include "daemon/records/record_task.h"
 #include "daemon/tasks/cluster_rules.h"
 #include "daemon/verify/job_table.h"
-#include "gc/formats/ha_files.h"
 #include "loop/clock.h"
-#include "rpc/access.h"
 #include "rpc/patterns.h"
-#include "store/clusters.h"
-#include "store/events.h"
-#include "store/value.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -23,29 +20,29 @@ enum {
     TICK_MS = 1000,
     LISTING_PAUSE_MIN_MS = 10 * 1000,
     LISTING_PAUSE_FACTOR = 200, /* times the CPU time of a listing */
-    /* The plugin writes its own record in this time, and a failover is not slowed down. */
+    /* In this time, the plugin writes its own record, a retirement moves the job's files, or a failover ends. */
     DELAY_MS = 20 * 1000,
+    RECHECK_MS = 3600 * 1000,
     /* limit.payload may have been higher when a graph was stored. A Java array holds no more. */
     GRAPH_BYTES_MAX = INT32_MAX,
 };
 
-/* Each change of it calls for another check. */
-struct life {
-    uint64_t changed_ms; /* of the cluster's leadership */
-    bool has_jobmanager;
-    bool has_checkpointed; /* under that JobManager */
-};
-
+/* One copy of a job. entry.listed.cluster is its place. */
 struct recorded_job {
     struct hf_tabled_job entry;
-    struct life life; /* as of the last listing */
-    bool is_restored; /* as of the last attempt */
-    bool is_checked;  /* since the last change */
-    char *failure;    /* NULL: the last attempt has succeeded */
+    char *directory;         /* NULL: it has no record to remove yet */
+    char *name;              /* of the record that the last attempt has found or written, or NULL */
+    uint64_t graph_revision; /* as of the last attempt */
+    bool is_restored;
+    bool is_checked; /* since its submission */
+    bool is_dropped; /* by the last listing */
+    char *failure;   /* NULL: the last attempt has succeeded */
 };
 
 struct attempt {
     struct hf_run *run;
+    enum hf_record_action action;
+    struct hf_held_job held;
     struct hf_blob_req graph;
 };
 
@@ -62,7 +59,7 @@ static struct hf_recorder *recorder_of(struct hf_job_table *table)
     return HF_CONTAINER_OF(table, struct hf_recorder, table);
 }
 
-/* NULL: the job has ended, or the lead has changed, since the run began. */
+/* NULL: the lead has changed since the run began. */
 static struct recorded_job *job_of(const struct hf_run *run)
 {
     return run->task != NULL ? HF_CONTAINER_OF(run->task, struct recorded_job, entry.task) : NULL;
@@ -79,99 +76,102 @@ static bool is_off(const struct hf_recorder *r)
            !HF_MUTANT(rehearsal_writes_records);
 }
 
-/* False: the cluster has registered no storageDir. */
-static bool cluster_read(const struct hf_recorder *r, const char *cluster,
-                         struct hf_cluster_info *out)
+static void text_replace(char **text, const char *value)
 {
-    struct hf_cluster_ref ref;
-
-    hf_text_copy(ref.path, sizeof ref.path, cluster);
-    return hf_cluster_get(state_of(r), &ref, out) && out->storage_dir[0] != '\0';
+    hf_free(*text);
+    *text = value != NULL && value[0] != '\0' ? hf_strdup(value) : NULL;
 }
 
-/* An import or a repair leads a cluster without running its jobs. */
-static bool is_jobmanager(struct hf_bytes holder)
+static void schedule(struct recorded_job *job, uint64_t delay_ms)
 {
-    return !hf_bytes_start_with(holder, HF_BYTES_OF_STRING("holdfast "));
+    const uint64_t due_at = hf_clock_now_ms() + delay_ms;
+
+    if (due_at < job->entry.task.due_at)
+        job->entry.task.due_at = due_at;
 }
 
-static struct life life_of(const struct hf_recorder *r, const struct hf_listed_job *job)
+void hf_recorder_submitted(struct hf_recorder *r, const char *cluster_path, const char *id)
 {
-    const struct hf_keyspace ks = state_of(r);
-    char checkpoints[HF_JOB_ID_SIZE + sizeof "/jobs//checkpoints/"];
-    struct hf_leader_info leader;
-    struct hf_walk walk;
+    struct hf_held_job held;
 
-    if (!hf_leader_get(ks, job->cluster, &leader) ||
-        !is_jobmanager(HF_BYTES_OF_STRING(leader.holder)))
-        return (struct life){.changed_ms = hf_events_leader_changed_ms(ks, job->cluster)};
-    struct life life = {.changed_ms = leader.granted_ms, .has_jobmanager = true};
-    snprintf(checkpoints, sizeof checkpoints, "/jobs/%s/checkpoints/", job->id);
-    hf_walk_init(&walk, ks, job->cluster, checkpoints);
-    while (!life.has_checkpointed && hf_walk_step(&walk))
-        life.has_checkpointed = walk.entry.create_revision > leader.fence;
-    return life;
-}
-
-/* 0: no election of a JobManager is recorded. */
-static uint64_t last_election_ms(const struct hf_recorder *r, const char *cluster)
-{
-    struct hf_events_walk walk;
-    struct hf_event event;
-    uint64_t ms = 0;
-
-    hf_events_leader_walk_init(&walk, state_of(r), cluster);
-    while (hf_events_walk_next(&walk, &event)) {
-        if (event.type == HF_EVENT_LEADER_ELECTED && is_jobmanager(event.subject))
-            ms = event.time_ms;
-    }
-    return ms;
-}
-
-static void role_set(const struct hf_recorder *r, const struct hf_listed_job *listed,
-                     const struct hf_cluster_info *cluster, struct hf_record_job *job)
-{
-    const struct life life = life_of(r, listed);
-
-    job->elected_ms = life.has_jobmanager ? life.changed_ms : last_election_ms(r, listed->cluster);
-    if (life.has_jobmanager)
-        job->role = life.has_checkpointed ? HF_RECORD_RUNNING : HF_RECORD_STARTED;
-    else if (cluster->registered_ms < *r->store_made_ms && job->elected_ms < *r->store_made_ms)
-        job->role = HF_RECORD_RESTORED;
-    else
-        job->role = HF_RECORD_STOPPED;
+    if (is_off(r) || !hf_held_job_read(state_of(r), cluster_path, id, &held))
+        return;
+    struct hf_tabled_job *entry = hf_job_table_find(&r->table, cluster_path, id);
+    if (entry == NULL && (entry = hf_job_table_add(&r->table, cluster_path, id)) == NULL)
+        return;
+    struct recorded_job *job = (struct recorded_job *)entry;
+    entry->task.storage = hf_task_storage(held.directory);
+    entry->task.is_urgent = true;
+    job->is_checked = job->is_dropped = false;
+    schedule(job, 0);
+    hf_queue_kick(r->table.queue);
 }
 
 /* ---------------------------------------------------------------------------- an attempt */
 
+static void failure_log(const struct recorded_job *job, const struct hf_record_result *result)
+{
+    struct hf_cluster_ref cluster;
+
+    hf_held_place_cluster(job->entry.listed.cluster, &cluster);
+    hf_log(result->outcome.is_missing || job->is_restored ? HF_LOG_WARN : HF_LOG_INFO,
+           "gc.record_failed", "cluster=%s job=%s error=%s", hf_cluster_label(cluster.path).text,
+           job->entry.listed.id, hf_log_quote(result->error.text).text);
+}
+
+static void write_end(struct recorded_job *job, const struct hf_record_result *result)
+{
+    struct hf_task *task = &job->entry.task;
+    const bool has_failed = result->error.status != HF_OK;
+
+    if (has_failed && job->failure == NULL)
+        failure_log(job, result);
+    text_replace(&job->failure, has_failed ? result->error.text : NULL);
+    text_replace(&job->name, has_failed ? NULL : result->outcome.name);
+    job->is_checked = task->due_at == HF_NEVER || has_failed;
+    if (!has_failed)
+        task->failures = 0;
+    schedule(job, has_failed ? hf_task_fail(task) : RECHECK_MS);
+}
+
+/* A record that remains only keeps more files, so a failed removal is not repeated. The job may have been submitted
+ * again during the removal. */
+static void removal_end(struct hf_recorder *r, struct recorded_job *job,
+                        const struct hf_record_result *result)
+{
+    struct hf_cluster_ref cluster;
+    char id[HF_JOB_ID_SIZE];
+
+    if (result->error.status != HF_OK && job->failure == NULL)
+        failure_log(job, result);
+    hf_held_place_cluster(job->entry.listed.cluster, &cluster);
+    memcpy(id, job->entry.listed.id, sizeof id);
+    hf_job_table_remove(&r->table, &job->entry);
+    hf_recorder_submitted(r, cluster.path, id);
+}
+
 static void attempt_end(struct hf_run *run, const struct hf_record_result *result)
 {
+    struct hf_recorder *r = run->owner;
+    const enum hf_record_action action = r->attempts[run->slot].action;
     struct recorded_job *job = job_of(run);
 
-    if (job != NULL && result->error.status == HF_OK) {
-        hf_free(job->failure);
-        job->failure = NULL;
-        job->entry.task.failures = 0;
+    if (job != NULL && action == HF_RECORD_REMOVE) {
+        removal_end(r, job, result);
+    } else if (job != NULL && action == HF_RECORD_WRITE) {
+        write_end(job, result);
+    } else if (job != NULL && result->error.status == HF_OK) {
+        schedule(job, RECHECK_MS);
     } else if (job != NULL) {
-        if (job->failure == NULL)
-            hf_log(result->is_missing || job->is_restored ? HF_LOG_WARN : HF_LOG_INFO,
-                   "gc.record_failed", "cluster=%s job=%s error=%s",
-                   hf_cluster_label(job->entry.listed.cluster).text, job->entry.listed.id,
-                   hf_log_quote(result->error.text).text);
-        hf_free(job->failure);
-        job->failure = hf_strdup(result->error.text);
-        const uint64_t pause_ms = hf_task_fail(&job->entry.task);
-        if (job->entry.task.due_at == HF_NEVER)
-            job->entry.task.due_at = hf_clock_now_ms() + pause_ms;
+        job->is_checked = false;
+        schedule(job, 0);
     }
-    if (job != NULL)
-        job->is_checked = job->entry.task.due_at == HF_NEVER || result->error.status != HF_OK;
     hf_run_end(run);
 }
 
 static void attempt_done(struct hf_run *run, struct hf_wire *reply, const struct hf_error *failure)
 {
-    struct hf_record_result result = {.is_missing = false};
+    struct hf_record_result result = {.outcome.is_missing = false};
 
     if (reply != NULL)
         HF_WIRE(reply, result);
@@ -182,124 +182,171 @@ static void attempt_done(struct hf_run *run, struct hf_wire *reply, const struct
     attempt_end(run, &result);
 }
 
-/* Reads the state again, because Flink may have deleted the directory of a job that has ended since the listing. */
 static void order_send(struct hf_run *run, struct hf_bytes graph)
 {
     const struct hf_recorder *r = run->owner;
     const struct hf_service *service = r->table.service;
-    const struct hf_listed_job *listed = &job_of(run)->entry.listed;
-    char directory[HF_GC_FILES_PATH_MAX];
-    char checkpoint[HF_GC_FILES_PATH_MAX];
+    const struct attempt *attempt = &r->attempts[run->slot];
+    const struct recorded_job *job = job_of(run);
     char store_id[2 * sizeof service->store_id->bytes + 1];
-    char ns[HF_NAME_MAX + 1];
-    char name[HF_NAME_MAX + 1];
-    struct hf_record_job job = {
-        .directory = directory, .store_id = store_id, .checkpoint = checkpoint};
+    char ns[HF_NAME_MAX + 1] = "";
+    char name[HF_NAME_MAX + 1] = "";
+    struct hf_record_order order = {
+        .action = attempt->action,
+        .job = {.directory = job->directory != NULL ? job->directory : "",
+                .store_id = store_id,
+                .creation = attempt->held.is_retired ? HF_RECORD_BESIDE_FILES : HF_RECORD_IF_SAFE,
+                .checkpoint = attempt->held.checkpoint},
+        .graph = graph,
+        .name = job->name != NULL ? job->name : ""};
     struct hf_wire request = hf_wire_writer();
-    struct hf_cluster_info info;
-    struct hf_stored_job stored;
+    struct hf_cluster_ref cluster;
 
-    const bool exists =
-        hf_stored_job_read(state_of(r), service->config, listed->cluster, listed->id, &stored);
-    if (exists) {
-        hf_text_copy(checkpoint, sizeof checkpoint,
-                     stored.job.count > 0
-                         ? hf_text_or(stored.job.retained[stored.job.count - 1].uri, "")
-                         : "");
-        hf_job_recovery_release(&stored.job.recovery);
-    }
-    if (!exists || stored.graph_revision != listed->graph_revision ||
-        !cluster_read(r, listed->cluster, &info) ||
-        !hf_cluster_ref_names(listed->cluster, ns, name, sizeof ns)) {
-        job_of(run)->life.changed_ms =
-            HF_NEVER; /* a listing that still has the job schedules it again */
-        attempt_end(run, &(struct hf_record_result){.is_missing = false});
-        return;
-    }
-    role_set(r, listed, &info, &job);
-    job_of(run)->is_restored = job.role == HF_RECORD_RESTORED;
+    hf_held_place_cluster(job->entry.listed.cluster, &cluster);
+    hf_cluster_ref_names(cluster.path, ns, name, sizeof ns);
     hf_hex_encode(service->store_id->bytes, sizeof service->store_id->bytes, store_id);
-    hf_ha_jar_directory(info.storage_dir, name, "job", listed->id, directory, sizeof directory);
-    hf_record_order_wire(&request, &job, &graph);
+    hf_stored_gaps_read(state_of(r), &order.gaps);
+    hf_record_order_wire(&request, &order);
     hf_named_cluster_rules_write(&request, service->access, ns, name);
     hf_run_send(run, &request, 0);
 }
 
 static void graph_read(struct hf_blob_req *req, enum hf_status status)
 {
-    struct hf_run *run = HF_CONTAINER_OF(req, struct attempt, graph)->run;
+    struct attempt *attempt = HF_CONTAINER_OF(req, struct attempt, graph);
+    struct hf_run *run = attempt->run;
+    struct recorded_job *job = job_of(run);
     hf_auto_buf struct hf_buf graph = req->data;
-    struct hf_record_result result = {.is_missing = false};
+    struct hf_record_result result = {.outcome.is_missing = false};
 
     hf_error_set(&result.error, status, "the job graph cannot be read: %.400s", req->error.text);
     req->data = (struct hf_buf){0};
     hf_blob_req_release(req);
-    if (status == HF_OK && job_of(run) != NULL)
+    /* Flink may have deleted the directory of a job that has ended during the read. */
+    if (job != NULL && !hf_held_job_read(state_of(run->owner), job->entry.listed.cluster,
+                                         job->entry.listed.id, &attempt->held)) {
+        schedule(job, DELAY_MS);
+        hf_run_end(run);
+    } else if (status == HF_OK && job != NULL) {
         order_send(run, hf_buf_bytes(&graph));
-    else
+    } else {
         attempt_end(run, &result);
+    }
+}
+
+/* All copies of a job in a cluster share one directory. */
+static bool has_other_copy(const struct hf_recorder *r, const struct hf_listed_job *job)
+{
+    const struct hf_job_table *table = &r->table;
+    char prefix[HF_KEY_SIZE_MAX];
+    struct hf_cluster_ref cluster;
+    struct hf_held_job active;
+
+    hf_held_place_cluster(job->cluster, &cluster);
+    snprintf(prefix, sizeof prefix, "%s/", cluster.path);
+    for (size_t i = hf_job_table_place(table, prefix, ""); i < table->count; i++) {
+        const struct hf_tabled_job *other = table->jobs[i];
+        if (strncmp(other->listed.cluster, prefix, strlen(prefix)) != 0)
+            break;
+        if (other->is_listed && strcmp(other->listed.id, job->id) == 0)
+            return true;
+    }
+    return hf_held_job_read(state_of(r), cluster.path, job->id, &active);
+}
+
+/* Only a listing shows whether the job has moved to another place. */
+static void absence_start(struct hf_run *run)
+{
+    struct hf_recorder *r = run->owner;
+    struct recorded_job *job = job_of(run);
+
+    if (job->is_dropped && job->directory != NULL &&
+        (!has_other_copy(r, &job->entry.listed) || HF_MUTANT(daemon_ignores_other_copies))) {
+        r->attempts[run->slot].action = HF_RECORD_REMOVE;
+        order_send(run, (struct hf_bytes){0});
+        return;
+    }
+    if (job->is_dropped)
+        hf_job_table_remove(&r->table, &job->entry);
+    else
+        schedule(job, DELAY_MS);
+    hf_run_end(run);
 }
 
 static void attempt_start(struct hf_run *run)
 {
     struct hf_recorder *r = run->owner;
     struct attempt *attempt = &r->attempts[run->slot];
-    const struct hf_listed_job *listed = &job_of(run)->entry.listed;
-    struct hf_payload_info graph;
-    struct hf_cluster_ref ref;
+    struct recorded_job *job = job_of(run);
+    const struct hf_held_job *held = &attempt->held;
 
     run->task->due_at = HF_NEVER;
-    *attempt = (struct attempt){.run = run};
-    hf_text_copy(ref.path, sizeof ref.path, listed->cluster);
-    if (hf_payload_get(state_of(r), &ref, "graphs", listed->id, &graph))
-        hf_blob_read(r->table.service->blob, &attempt->graph, graph.blob, 0, 0, GRAPH_BYTES_MAX,
-                     graph_read);
+    run->task->is_urgent = false;
+    *attempt = (struct attempt){.run = run, .action = HF_RECORD_WRITE};
+    if (!hf_held_job_read(state_of(r), job->entry.listed.cluster, job->entry.listed.id,
+                          &attempt->held)) {
+        absence_start(run);
+        return;
+    }
+    if (job->is_checked && job->name != NULL && job->graph_revision == held->graph.revision &&
+        job->directory != NULL && strcmp(job->directory, held->directory) == 0)
+        attempt->action = HF_RECORD_LOOK;
+    text_replace(&job->directory, held->directory);
+    job->graph_revision = held->graph.revision;
+    job->is_restored = held->registered_ms < *r->store_made_ms;
+    if (attempt->action == HF_RECORD_WRITE && held->graph.blob[0] != '\0')
+        hf_blob_read(r->table.service->blob, &attempt->graph, held->graph.blob, 0, 0,
+                     GRAPH_BYTES_MAX, graph_read);
     else
         order_send(run, (struct hf_bytes){0});
 }
 
 /* ---------------------------------------------------------------------------- the table */
 
-/* A JobManager does not run a job without a job graph. */
-static bool job_is_wanted(struct hf_job_table *table, const struct hf_listed_job *listed,
-                          const struct hf_tabled_job *known)
-{
-    const struct hf_recorder *r = recorder_of(table);
-    struct hf_cluster_info info;
-
-    return listed->kind == HF_SOURCE_PLUGIN &&
-           (known != NULL || cluster_read(r, listed->cluster, &info)) &&
-           (listed->graph_revision != 0 || !life_of(r, listed).has_jobmanager);
-}
-
 static void job_update(struct hf_job_table *table, struct hf_tabled_job *entry,
                        const struct hf_listed_job *listed)
 {
+    const struct hf_recorder *r = recorder_of(table);
     struct recorded_job *job = (struct recorded_job *)entry;
-    const struct life life = life_of(recorder_of(table), listed);
+    struct hf_leader_info leader;
+    struct hf_cluster_ref cluster;
+    struct hf_held_job held;
 
-    if (entry->is_listed && entry->listed.graph_revision == listed->graph_revision &&
-        job->life.changed_ms == life.changed_ms &&
-        job->life.has_jobmanager == life.has_jobmanager &&
-        job->life.has_checkpointed == life.has_checkpointed)
+    job->is_dropped = false;
+    if (entry->is_listed ? entry->listed.graph_revision == listed->graph_revision
+                         : job->is_checked && job->graph_revision == listed->graph_revision)
         return;
-    const uint64_t due_at = hf_clock_now_ms() + (life.has_jobmanager ? DELAY_MS : 0);
-    job->life = life;
+    const bool is_aside = hf_held_place_cluster(listed->cluster, &cluster);
+    const bool is_led = !is_aside && hf_leader_get(table->ks, cluster.path, &leader);
+    const bool is_read = (!is_led || !r->has_listed) &&
+                         hf_held_job_read(table->ks, listed->cluster, listed->id, &held);
+    /* Flink deletes the record of a job that it ends. */
+    if (is_read && !is_led)
+        text_replace(&job->directory, held.directory);
+    const bool waits = r->has_listed ? is_led || (is_read && held.is_retired)
+                                     : is_led && is_read && held.checkpoint[0] != '\0';
     job->is_checked = false;
-    if (due_at < entry->task.due_at)
-        entry->task.due_at = due_at;
+    schedule(job, waits ? DELAY_MS : 0);
 }
 
+/* The attempt removes the entry. */
 static bool job_outlives(struct hf_job_table *table, struct hf_tabled_job *entry)
 {
+    struct recorded_job *job = (struct recorded_job *)entry;
+
     (void)table;
-    (void)entry;
-    return false;
+    job->is_dropped = true;
+    schedule(job, 0);
+    return true;
 }
 
 static void job_release(struct hf_tabled_job *entry)
 {
-    hf_free(((struct recorded_job *)entry)->failure);
+    struct recorded_job *job = (struct recorded_job *)entry;
+
+    hf_free(job->directory);
+    hf_free(job->name);
+    hf_free(job->failure);
 }
 
 static void table_listed(struct hf_job_table *table, bool is_merged)
@@ -331,7 +378,7 @@ struct hf_recorder *hf_recorder_new(struct hf_runner *runner, struct hf_service 
                                     const uint64_t *store_made_ms)
 {
     static const struct hf_job_table_ops table_ops = {.job_size = sizeof(struct recorded_job),
-                                                      .wants = job_is_wanted,
+                                                      .list = hf_held_jobs_list,
                                                       .update = job_update,
                                                       .outlives = job_outlives,
                                                       .release = job_release,
@@ -372,7 +419,9 @@ static struct sums sums_of(const struct hf_recorder *r, const char *clusters)
 
     for (size_t i = 0; i < r->table.count; i++) {
         const struct recorded_job *job = (const struct recorded_job *)r->table.jobs[i];
-        if (!hf_clusters_fit_path(clusters, job->entry.listed.cluster))
+        struct hf_cluster_ref cluster;
+        hf_held_place_cluster(job->entry.listed.cluster, &cluster);
+        if (!hf_clusters_fit_path(clusters, cluster.path))
             continue;
         sums.pending += !job->is_checked;
         sums.is_working |= job->entry.task.run != NULL || job->entry.task.due_at <= now;
@@ -386,13 +435,16 @@ json_t *hf_recorder_status(const struct hf_recorder *r, const char *clusters)
 {
     const struct sums sums = sums_of(r, clusters);
     const struct recorded_job *job = sums.first_failing;
+    struct hf_cluster_ref cluster = {""};
+    const bool is_aside = job != NULL && hf_held_place_cluster(job->entry.listed.cluster, &cluster);
 
     return json_pack(
         "{s:b, s:b, s:I, s:I, s:o}", "listed", (int)r->has_listed, "working", (int)sums.is_working,
         "pending", (json_int_t)sums.pending, "failing", (json_int_t)sums.failing, "error",
-        job != NULL ? json_sprintf("job %s of cluster %s: %s", job->entry.listed.id,
-                                   hf_cluster_label(job->entry.listed.cluster).text, job->failure)
-                    : json_null());
+        job != NULL
+            ? json_sprintf("%sjob %s of cluster %s: %s", is_aside ? "deleted or quarantined " : "",
+                           job->entry.listed.id, hf_cluster_label(cluster.path).text, job->failure)
+            : json_null());
 }
 
 void hf_recorder_metrics(const struct hf_recorder *r, const char *clusters, struct hf_buf *out)

@@ -1,6 +1,6 @@
-/* daemon/records/recorder.h: the leading replica writes the submission records (gc/formats/submission_record.h) that no plugin
- * has written: those of jobs on plugins up to 0.8.0, and those of a restored store. It checks each job after a takeover, a
- * submission, a change of the cluster's leader, and the next checkpoint. With gc.policy: off, it does nothing. Loop thread only. */
+/* daemon/records/recorder.h: the leading replica keeps a submission record (gc/formats/submission_record.h) for each job
+ * that its store holds (held_jobs.h). It checks the record after a takeover, after a submission and once an hour, writes
+ * a missing one, and removes it after the job has left the store. With gc.policy: off, it does nothing. Loop thread only. */
 #ifndef HF_DAEMON_GC_RECORDER_H
 #define HF_DAEMON_GC_RECORDER_H
 
@@ -12,6 +12,9 @@ struct hf_recorder;
 /* The runner frees the recorder. NULL: no memory. */
 struct hf_recorder *hf_recorder_new(struct hf_runner *runner, struct hf_service *service,
                                     const uint64_t *store_made_ms);
+
+/* Checks the job's record at once. */
+void hf_recorder_submitted(struct hf_recorder *recorder, const char *cluster_path, const char *job);
 
 /* A new reference: the member "records" of GET /v1/gc. `clusters`: patterns as in hf_identity. */
 json_t *hf_recorder_status(const struct hf_recorder *recorder, const char *clusters);

@@ -132,7 +132,7 @@ static bool table_merge(struct hf_job_table *t)
     for (size_t i = 0; i < t->listing.count; i++) {
         struct hf_listed_job *listed = &t->listing.at[i];
         struct hf_tabled_job *known = merge_up_to(t, &m, listed);
-        if (!t->ops->wants(t, listed, known))
+        if (t->ops->wants != NULL && !t->ops->wants(t, listed, known))
             continue;
         struct hf_tabled_job *job = known != NULL ? known : job_new(t, listed->cluster);
         if (job == NULL)
@@ -159,7 +159,8 @@ static void listing_run(struct hf_job *work)
     struct hf_job_table *t = HF_CONTAINER_OF(work, struct hf_job_table, work);
     const uint64_t before_ns = hf_thread_cpu_ns();
 
-    hf_stored_jobs_list(t->ks, t->service->config, t->clusters, &t->listing);
+    (t->ops->list != NULL ? t->ops->list : hf_stored_jobs_list)(t->ks, t->service->config,
+                                                                t->clusters, &t->listing);
     t->cpu_ms = (hf_thread_cpu_ns() - before_ns) / 1000000;
 }
 

@@ -1,5 +1,5 @@
 /* daemon/verify/job_table.h: a table with one task for each unfinished job, which follows the daemon's
- * state. The checker and the mirrorer each have one. Loop thread only. */
+ * state. The checker, the mirrorer and the recorder each have one. Loop thread only. */
 #ifndef HF_DAEMON_VERIFY_JOB_TABLE_H
 #define HF_DAEMON_VERIFY_JOB_TABLE_H
 
@@ -17,7 +17,10 @@ struct hf_job_table;
 
 struct hf_job_table_ops {
     size_t job_size;
-    /* Whether a listed job belongs in the table. `known` is its entry, or NULL. */
+    /* Runs on the runner's thread. NULL: hf_stored_jobs_list. */
+    void (*list)(struct hf_keyspace ks, const struct hf_config *config, const char *clusters,
+                 struct hf_job_listing *out);
+    /* Whether a listed job belongs in the table. `known` is its entry, or NULL. NULL: all do. */
     bool (*wants)(struct hf_job_table *table, const struct hf_listed_job *listed,
                   const struct hf_tabled_job *known);
     /* Called before `job` takes the values of `listed`. A new entry is zero. */

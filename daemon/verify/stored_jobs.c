@@ -376,7 +376,7 @@ static int by_names(const void *a, const void *b)
     return hf_listed_job_order(a, other->cluster, other->id);
 }
 
-static void candidate_add(struct hf_job_listing *l, const char *cluster, const char *id)
+void hf_job_listing_add(struct hf_job_listing *l, const char *cluster, const char *id)
 {
     hf_background_yield();
     if (!hf_job_id_is_valid(id))
@@ -403,14 +403,14 @@ static void catalog_list(struct hf_keyspace ks, struct hf_job_listing *l)
     uint64_t steps = 0;
 
     while (hf_job_next(ks, false, cursor, &steps, UINT64_MAX, cluster, id))
-        candidate_add(l, cluster, id);
+        hf_job_listing_add(l, cluster, id);
     while (hf_cluster_next(ks, &ref)) {
         for (hf_walk_init(&walk, ks, ref.path, "/graphs/"); hf_walk_step(&walk);)
-            candidate_add(l, ref.path, walk.rest);
+            hf_job_listing_add(l, ref.path, walk.rest);
     }
     for (ref.path[0] = '\0'; hf_observed_next(ks, &ref);) {
         for (hf_observed_walk_jobs(&walk, ks, &ref); hf_walk_step(&walk);)
-            candidate_add(l, ref.path, walk.rest);
+            hf_job_listing_add(l, ref.path, walk.rest);
     }
 }
 
@@ -445,11 +445,11 @@ static void tree_list(struct hf_keyspace ks, const char *root, struct hf_job_lis
             bool is = tree_cluster_find(ks, found.cluster, root_size, &ref) &&
                       children_init(&c, ks, path);
             while (is && children_next(&c))
-                candidate_add(l, ref.path, c.walk.rest);
+                hf_job_listing_add(l, ref.path, c.walk.rest);
         } else if (hf_flink_path_is(HF_BYTES_OF_STRING(path), HF_FLINK_CHECKPOINTS, &found) &&
                    hf_bytes_text(found.id, id, sizeof id) &&
                    tree_cluster_find(ks, found.cluster, root_size, &ref)) {
-            candidate_add(l, ref.path, id);
+            hf_job_listing_add(l, ref.path, id);
         }
     }
 }
@@ -507,35 +507,48 @@ uint64_t hf_stored_job_storage(const struct hf_stored_job *source)
         job->count > 0 ? job->retained[job->count - 1].uri : job->recovery.blob_dir, ""));
 }
 
+void hf_job_listing_finish(struct hf_keyspace ks, const struct hf_config *config,
+                           const char *clusters, hf_job_describe describe, struct hf_job_listing *l)
+{
+    size_t kept = 0;
+
+    if (l->count > 0)
+        qsort(l->at, l->count, sizeof *l->at, by_names);
+    for (size_t i = 0; i < l->count; i++) {
+        struct hf_listed_job job = l->at[i];
+        hf_background_yield();
+        if ((kept > 0 && by_names(&l->at[kept - 1], &job) == 0) ||
+            !hf_clusters_fit_path(clusters, job.cluster) || !describe(ks, config, &job))
+            hf_free(job.cluster);
+        else
+            l->at[kept++] = job;
+    }
+    l->count = kept;
+}
+
+static bool job_describe(struct hf_keyspace ks, const struct hf_config *config,
+                         struct hf_listed_job *job)
+{
+    struct hf_stored_job source;
+
+    if (!hf_stored_job_read(ks, config, job->cluster, job->id, &source))
+        return false;
+    job->kind = source.kind;
+    job->absence = source.absence;
+    job->graph_revision = source.graph_revision;
+    job->after_newest = hf_stored_job_after_newest(&source);
+    job->storage = hf_stored_job_storage(&source);
+    hf_job_recovery_release(&source.job.recovery);
+    return true;
+}
+
 void hf_stored_jobs_list(struct hf_keyspace ks, const struct hf_config *config,
                          const char *clusters, struct hf_job_listing *out)
 {
-    struct hf_stored_job source;
-    size_t kept = 0;
-
     catalog_list(ks, out);
     if (hf_collect_zookeeper_has_jobs(config))
         tree_list(ks, config->orphans_zookeeper_root, out);
-    if (out->count > 0)
-        qsort(out->at, out->count, sizeof *out->at, by_names);
-    for (size_t i = 0; i < out->count; i++) {
-        struct hf_listed_job job = out->at[i];
-        hf_background_yield();
-        if ((kept > 0 && by_names(&out->at[kept - 1], &job) == 0) ||
-            !hf_clusters_fit_path(clusters, job.cluster) ||
-            !hf_stored_job_read(ks, config, job.cluster, job.id, &source)) {
-            hf_free(job.cluster);
-            continue;
-        }
-        job.kind = source.kind;
-        job.absence = source.absence;
-        job.graph_revision = source.graph_revision;
-        job.after_newest = hf_stored_job_after_newest(&source);
-        job.storage = hf_stored_job_storage(&source);
-        hf_job_recovery_release(&source.job.recovery);
-        out->at[kept++] = job;
-    }
-    out->count = kept;
+    hf_job_listing_finish(ks, config, clusters, job_describe, out);
 }
 
 void hf_job_listing_release(struct hf_job_listing *listing)

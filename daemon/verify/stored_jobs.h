@@ -69,4 +69,13 @@ void hf_stored_jobs_list(struct hf_keyspace ks, const struct hf_config *config,
                          const char *clusters, struct hf_job_listing *out);
 void hf_job_listing_release(struct hf_job_listing *listing);
 
+/* For other listings: add each candidate any number of times, and then finish. */
+void hf_job_listing_add(struct hf_job_listing *l, const char *cluster, const char *id);
+/* Sets the job's other members. False: the candidate is dropped. */
+typedef bool (*hf_job_describe)(struct hf_keyspace ks, const struct hf_config *config,
+                                struct hf_listed_job *job);
+void hf_job_listing_finish(struct hf_keyspace ks, const struct hf_config *config,
+                           const char *clusters, hf_job_describe describe,
+                           struct hf_job_listing *l);
+
 #endif

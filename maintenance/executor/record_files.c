@@ -16,17 +16,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-/* Other suffixes are random, so that an undo finds no later record at the path of one in the trash. */
-#define LASTING_SUFFIX "-00000000"
-
-/* The storage has its own clock. Within this time of an election, a record is written and none is replaced. */
-enum { SKEW_MS = 10 * 60 * 1000 };
-
 struct record {
-    char name[128];
+    char name[HF_RECORD_NAME_SIZE];
     uint64_t modified_ms;
-    bool is_own;
-    bool is_lasting;
 };
 
 struct listing {
@@ -34,6 +26,8 @@ struct listing {
     struct hf_gc_files *files;
     char path[HF_GC_FILES_PATH_MAX];
     bool exists;
+    bool has_file;
+    /* The records of this store. */
     struct record *at;
     size_t count;
 };
@@ -46,13 +40,11 @@ static enum hf_status on_entry(void *arg, const struct hf_gc_entry *entry)
     const size_t size = strlen(entry->path);
 
     snprintf(stores.at[0], sizeof stores.at[0], "%s", l->job->store_id);
-    const enum hf_submission_record kind =
-        hf_submission_record_of(HF_BYTES_OF_STRING(entry->path), &stores);
-    if (kind == HF_NO_RECORD || entry->kind != HF_GC_FILE || size >= sizeof record.name)
+    l->has_file |= entry->kind == HF_GC_FILE;
+    if (hf_submission_record_of(HF_BYTES_OF_STRING(entry->path), &stores) != HF_OWN_RECORD ||
+        entry->kind != HF_GC_FILE || size >= sizeof record.name)
         return HF_OK;
     memcpy(record.name, entry->path, size + 1);
-    record.is_own = kind == HF_OWN_RECORD;
-    record.is_lasting = strcmp(record.name + size - strlen(LASTING_SUFFIX), LASTING_SUFFIX) == 0;
     struct record *at = hf_grow(l->at, l->count, sizeof *at);
     if (at == NULL)
         return HF_NO_MEMORY;
@@ -84,12 +76,6 @@ static enum hf_status record_remove(const struct listing *l, const struct record
     return status == HF_OK ? l->files->ops->destructive->remove(l->files, path, err) : status;
 }
 
-static bool is_lasting(const struct hf_record_job *job)
-{
-    return (job->role == HF_RECORD_RESTORED && !HF_MUTANT(restored_record_is_replaceable)) ||
-           job->role == HF_RECORD_IMPORTED;
-}
-
 static bool is_current(const struct listing *l, const struct record *record)
 {
     const struct hf_record_job *job = l->job;
@@ -97,8 +83,6 @@ static bool is_current(const struct listing *l, const struct record *record)
     char path[HF_GC_FILES_PATH_MAX];
     struct hf_error ignored;
 
-    if (!record->is_own || (record->is_lasting ? job->role == HF_RECORD_RUNNING : is_lasting(job)))
-        return false;
     if (job->restore_path == NULL || HF_MUTANT(daemon_trusts_earlier_record))
         return true;
     return hf_gc_path_in(path, &ignored, l->path, record->name) == HF_OK &&
@@ -108,22 +92,14 @@ static bool is_current(const struct listing *l, const struct record *record)
                           hf_restore_directory(HF_BYTES_OF_STRING(job->restore_path)));
 }
 
-/* A store that returns from an outage still has the leaders of clusters that have moved meanwhile. */
-static bool has_started_elsewhere(const struct listing *l, const struct record *record)
+/* NULL: none. */
+static const struct record *current_find(const struct listing *l)
 {
-    return !record->is_own && !record->is_lasting && !is_lasting(l->job) &&
-           l->job->elected_ms != 0 && record->modified_ms > l->job->elected_ms + SKEW_MS;
-}
-
-static bool is_replaced(const struct listing *l, const struct record *record)
-{
-    if (l->job->role != HF_RECORD_STARTED && l->job->role != HF_RECORD_RUNNING)
-        return false;
-    if (record->is_own)
-        return record->is_lasting && l->job->role == HF_RECORD_RUNNING;
-    return !record->is_lasting && record->modified_ms != 0 &&
-           (record->modified_ms + SKEW_MS < l->job->elected_ms ||
-            HF_MUTANT(daemon_replaces_recent_records));
+    for (size_t i = 0; i < l->count; i++) {
+        if (is_current(l, &l->at[i]))
+            return &l->at[i];
+    }
+    return NULL;
 }
 
 /* ---------------------------------------------------------------------------- a missing directory */
@@ -136,13 +112,6 @@ static bool cut_last_segment(char *path)
         return false;
     *slash = '\0';
     return true;
-}
-
-static enum hf_status on_any_entry(void *arg, const struct hf_gc_entry *entry)
-{
-    (void)arg;
-    (void)entry;
-    return HF_EXISTS;
 }
 
 /* Of the nearest existing directory above a local path. */
@@ -193,12 +162,10 @@ static bool may_create_directories(const struct listing *l)
             (st.st_uid == geteuid() && (st.st_gid == getegid() || (st.st_mode & S_IWGRP) == 0)));
 }
 
-/* HF_GONE: the job needs no record. */
 static enum hf_status check_missing_directory(const struct listing *l, bool *out_is_missing,
                                               struct hf_error *err)
 {
     char cluster[HF_GC_FILES_PATH_MAX];
-    struct hf_error ignored;
 
     memcpy(cluster, l->path, sizeof cluster);
     cut_last_segment(cluster);
@@ -208,9 +175,6 @@ static enum hf_status check_missing_directory(const struct listing *l, bool *out
             err, HF_UNAVAILABLE,
             "%.300s does not exist, and no other file shows that its storage is mounted here",
             cluster);
-    if (l->job->role == HF_RECORD_RESTORED &&
-        l->files->ops->list(l->files, cluster, false, on_any_entry, NULL, &ignored) == HF_NOT_FOUND)
-        return HF_GONE;
     *out_is_missing = true;
     return may_create_directories(l)
                ? HF_OK
@@ -222,61 +186,54 @@ static enum hf_status check_missing_directory(const struct listing *l, bool *out
 
 /* ---------------------------------------------------------------------------- the record */
 
-static enum hf_status create(const struct listing *l, struct hf_error *err)
+/* The suffix is random, so that an undo finds no later record at the path of one in the trash. */
+static enum hf_status create(const struct listing *l, char out_name[HF_RECORD_NAME_SIZE],
+                             struct hf_error *err)
 {
     hf_auto_free char *text = hf_submission_record_text(l->job->restore_path);
     char path[HF_GC_FILES_PATH_MAX];
     char digest[HF_DIGEST_SIZE];
-    char suffix[] = LASTING_SUFFIX;
+    char suffix[9];
 
     if (text == NULL)
         return hf_error_set(err, HF_NO_MEMORY, "out of memory");
     struct hf_bytes left = HF_BYTES_OF_STRING(text);
     const struct hf_gc_content content = hf_files_content_of(&left);
     hf_digest_of(left, digest);
-    while (!is_lasting(l->job) && strcmp(suffix, LASTING_SUFFIX) == 0)
-        hf_random_hex(suffix + 1, 4);
-    enum hf_status status = hf_gc_path(path, err, "%s/" HF_SUBMISSION_RECORD_PREFIX "%s-%.8s%s",
-                                       l->path, l->job->store_id, digest, suffix);
+    hf_random_hex(suffix, 4);
+    snprintf(out_name, HF_RECORD_NAME_SIZE, HF_SUBMISSION_RECORD_PREFIX "%.32s-%.8s-%s",
+             l->job->store_id, digest, suffix);
+    enum hf_status status = hf_gc_path_in(path, err, l->path, out_name);
     if (status == HF_OK)
         status = hf_files_create_inheriting(l->files, path, &content, err);
     return status == HF_EXISTS ? HF_OK : status;
 }
 
-static enum hf_status renew(const struct listing *l, bool *out_is_missing, struct hf_error *err)
+static enum hf_status renew(const struct listing *l, struct hf_record_outcome *out,
+                            struct hf_error *err)
 {
+    const struct record *current = current_find(l);
     enum hf_status status = HF_OK;
-    bool has_record = false;
 
-    for (size_t i = 0; i < l->count; i++) {
-        if (has_started_elsewhere(l, &l->at[i]))
-            return HF_OK;
-        has_record = has_record || is_current(l, &l->at[i]);
-    }
-    *out_is_missing = l->exists && !has_record;
-    if (!l->exists && l->job->role != HF_RECORD_IMPORTED)
-        status = check_missing_directory(l, out_is_missing, err);
-    if (status == HF_GONE)
+    if (current != NULL)
+        memcpy(out->name, current->name, sizeof out->name);
+    if (current != NULL || (l->job->creation == HF_RECORD_BESIDE_FILES && !l->has_file))
         return HF_OK;
-    if (status == HF_OK && !has_record)
-        status = create(l, err);
-    /* A record that remains only keeps more files. */
-    for (size_t i = 0; status == HF_OK && i < l->count; i++) {
-        if (is_replaced(l, &l->at[i]))
-            record_remove(l, &l->at[i], &(struct hf_error){0});
-    }
-    return status;
+    out->is_missing = l->exists;
+    if (!l->exists && l->job->creation != HF_RECORD_ALWAYS)
+        status = check_missing_directory(l, &out->is_missing, err);
+    return status == HF_OK ? create(l, out->name, err) : status;
 }
 
-enum hf_status hf_record_files_write(const struct hf_record_job *job, bool *out_is_missing,
+enum hf_status hf_record_files_write(const struct hf_record_job *job, struct hf_record_outcome *out,
                                      struct hf_error *err)
 {
     struct listing l = {.job = job};
     enum hf_status status = list(&l, err);
 
-    *out_is_missing = false;
+    *out = (struct hf_record_outcome){.is_missing = false};
     if (status == HF_OK)
-        status = renew(&l, out_is_missing, err);
+        status = renew(&l, out, err);
     hf_free(l.at);
     return status;
 }
@@ -284,23 +241,34 @@ enum hf_status hf_record_files_write(const struct hf_record_job *job, bool *out_
 bool hf_record_files_exist(const struct hf_record_job *job)
 {
     struct listing l = {.job = job};
-    bool has_record = false;
 
     (void)list(&l, &(struct hf_error){0});
-    for (size_t i = 0; i < l.count && !has_record; i++)
-        has_record = is_current(&l, &l.at[i]);
+    const bool has_record = current_find(&l) != NULL;
     hf_free(l.at);
     return has_record;
 }
 
-enum hf_status hf_record_files_remove(const struct hf_record_job *job, struct hf_error *err)
+enum hf_status hf_record_files_look(const struct hf_record_job *job, const char *name,
+                                    struct hf_error *err)
+{
+    char uri[HF_GC_FILES_PATH_MAX];
+    struct hf_gc_entry entry;
+    const enum hf_status status = hf_gc_path_in(uri, err, job->directory, name);
+
+    return status == HF_OK ? hf_files_by_uri_look(job->storages, uri, &entry, err) : status;
+}
+
+enum hf_status hf_record_files_remove(const struct hf_record_job *job,
+                                      const struct hf_store_gaps *gaps, struct hf_error *err)
 {
     struct listing l = {.job = job};
     enum hf_status status = HF_OK;
 
     (void)list(&l, &(struct hf_error){0});
     for (size_t i = 0; status == HF_OK && i < l.count; i++) {
-        if (l.at[i].is_own)
+        const uint64_t ms = l.at[i].modified_ms;
+        if (hf_store_gaps_age_start(gaps, ms, hf_clock_wall_ms()) == ms ||
+            HF_MUTANT(daemon_removes_records_from_gaps))
             status = record_remove(&l, &l.at[i], err);
     }
     hf_free(l.at);

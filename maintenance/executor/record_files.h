@@ -1,21 +1,18 @@
 /* maintenance/executor/record_files.h: writes and removes the submission records (gc/formats/submission_record.h) of one
- * job, for the daemon and for imports. A record holds no state, so it is removed without the trash. All calls block. */
+ * job, for the daemon and for imports. A store touches only its own records. A record holds no state, so it is removed
+ * without the trash. All calls block. */
 #ifndef HF_MAINTENANCE_EXECUTOR_RECORD_FILES_H
 #define HF_MAINTENANCE_EXECUTOR_RECORD_FILES_H
 
+#include "gc/store_gaps.h"
 #include "maintenance/storage/files_by_uri.h"
 
-/* How the metadata store has the job. */
-enum hf_record_role {
-    /* A JobManager has started it. The records that other stores wrote before are replaced, as by the plugin. */
-    HF_RECORD_STARTED,
-    /* It has also completed a checkpoint under that JobManager, so the record of its restore or import is replaced too. */
-    HF_RECORD_RUNNING,
-    /* It gets no record if another store has started it since. */
-    HF_RECORD_STOPPED,
-    /* A restore has copied it, and it has not run since. It gets no record if Flink has deleted its cluster's files. */
-    HF_RECORD_RESTORED,
-    HF_RECORD_IMPORTED,
+enum hf_record_creation {
+    /* A missing directory is created if its storage is mounted, and Flink will have access to it. */
+    HF_RECORD_IF_SAFE,
+    HF_RECORD_ALWAYS,
+    /* The job gets no record if its directory has no file. */
+    HF_RECORD_BESIDE_FILES,
 };
 
 struct hf_record_job {
@@ -23,22 +20,33 @@ struct hf_record_job {
     const char *directory; /* of the job's JARs */
     const char *store_id;
     const char *restore_path; /* "": none. NULL: unknown. */
-    enum hf_record_role role;
-    /* When a JobManager was last elected in this store. 0: unknown. */
-    uint64_t elected_ms;
+    enum hf_record_creation creation;
     /* The job's newest checkpoint, or "". It can show that a file system is mounted. */
     const char *checkpoint;
 };
 
-/* Does nothing if the job has a record of this store with its restore path. A restored or imported job gets a lasting
- * record, which other stores do not replace. After a failure, *out_is_missing is whether the record is known
- * to be missing. */
+enum { HF_RECORD_NAME_SIZE = 128 };
+
+struct hf_record_outcome {
+    /* Of the job's record. "": it has none. */
+    char name[HF_RECORD_NAME_SIZE];
+    /* After a failure: the record is known to be missing. */
+    bool is_missing;
+};
+
+/* Writes nothing if the job has a record of this store with its restore path. */
 HF_MUST_USE enum hf_status hf_record_files_write(const struct hf_record_job *job,
-                                                 bool *out_is_missing, struct hf_error *err);
+                                                 struct hf_record_outcome *out,
+                                                 struct hf_error *err);
 /* Whether the job has that record. */
 bool hf_record_files_exist(const struct hf_record_job *job);
-/* Removes the records of this store. Uses the first three members. HF_OK also if the directory cannot be listed. */
+/* Checks with one request that the record of an earlier outcome still exists. Uses the first two members. */
+HF_MUST_USE enum hf_status hf_record_files_look(const struct hf_record_job *job, const char *name,
+                                                struct hf_error *err);
+/* Removes the records of this store. One that was written in a gap remains, because it may be of a submission that the store
+ * lacks. Uses the first three members. HF_OK also if the directory cannot be listed. */
 HF_MUST_USE enum hf_status hf_record_files_remove(const struct hf_record_job *job,
+                                                  const struct hf_store_gaps *gaps,
                                                   struct hf_error *err);
 
 #endif

@@ -19,7 +19,7 @@ static enum hf_status each_job(const struct hf_import *m, const char *store_id, 
     struct hf_record_job record = {.storages = m->places,
                                    .directory = directory,
                                    .store_id = store_id,
-                                   .role = HF_RECORD_IMPORTED};
+                                   .creation = HF_RECORD_ALWAYS};
     enum hf_status status = HF_OK;
     const json_t *job;
     size_t i;
@@ -70,8 +70,8 @@ static enum hf_status predict(const struct hf_record_job *job, struct hf_error *
 
 static enum hf_status create(const struct hf_record_job *job, struct hf_error *err)
 {
-    bool is_missing;
-    const enum hf_status status = hf_record_files_write(job, &is_missing, err);
+    struct hf_record_outcome outcome;
+    const enum hf_status status = hf_record_files_write(job, &outcome, err);
 
     return status == HF_OK
                ? HF_OK
@@ -92,8 +92,13 @@ enum hf_status hf_import_submissions_write(const struct hf_import *m, const char
     return each_job(m, store_id, dry_run ? predict : create, err);
 }
 
+static enum hf_status remove_all(const struct hf_record_job *job, struct hf_error *err)
+{
+    return hf_record_files_remove(job, &(struct hf_store_gaps){.count = 0}, err);
+}
+
 enum hf_status hf_import_submissions_remove(const struct hf_import *m, const char *store_id,
                                             struct hf_error *err)
 {
-    return each_job(m, store_id, hf_record_files_remove, err);
+    return each_job(m, store_id, remove_all, err);
 }

@@ -5,15 +5,6 @@
 
 #include <string.h>
 
-/* Without an access file there are no roles. */
-static bool is_jobmanager(const struct hf_call *call)
-{
-    const char *agent = call->req != NULL ? hf_http_header(call->req, "user-agent") : NULL;
-
-    return call->who.role == HF_ROLE_JOBMANAGER ||
-           (agent != NULL && strstr(agent, "holdfast-flink") != NULL);
-}
-
 static void payload_add(void *arg, const struct hf_trash_payload *payload)
 {
     json_t *list = arg;
@@ -36,7 +27,7 @@ json_t *hf_trash_as_quarantines(struct hf_call *call, struct hf_keyspace ks)
 {
     json_t *list = json_array();
 
-    if (is_jobmanager(call) && !HF_MUTANT(plugin_is_not_shown_the_trash))
+    if (hf_call_is_of_plugin(call) && !HF_MUTANT(plugin_is_not_shown_the_trash))
         hf_trash_payloads_visit(ks, call->ref.path, NULL, payload_add, list);
     return list;
 }

@@ -1,4 +1,4 @@
-"""The daemon writes the submission records that no plugin has written: for plugins up to 0.8.0, and for a restored store."""
+"""The daemon keeps a submission record for each job that its store holds, and never touches those of other stores."""
 import glob
 import itertools
 import json
@@ -27,9 +27,9 @@ class DaemonRecords(WithRecords):
         self.storage.snapshot()
         return self.daemon.get("/v1/gc").get("records")
 
-    def submit(self, restore_path="", job_id=JOB_A):
+    def submit(self, restore_path="", job_id=JOB_A, agent=None):
         job = PluginJob(self, "blue", job_id, self.cp1, submit=False)
-        job.session.call("PUT", f"/graphs/{job_id}", flink_format.job_graph("blue", claims=restore_path and self.uri(restore_path)))
+        job.session.call("PUT", f"/graphs/{job_id}", flink_format.job_graph("blue", claims=restore_path and self.uri(restore_path)), agent and {"User-Agent": agent})
         return job
 
     def use_store(self, name, **settings):
@@ -62,16 +62,118 @@ class DaemonRecords(WithRecords):
             self.assert_intact(checkpoint)
             self.assert_exist(jar)
 
-    def test_the_record_of_a_restored_job_outlasts_a_start_on_the_original_daemon(self):
-        self.stopped_job()
-        self.restore()
-        restored = self.records()
-        self.use_store("store")
-        self.clock.advance(wall=HOUR)
-        PluginJob(self, "blue", JOB_A, self.cp1, submit=False)
+    def set_aside(self, how):
+        if how == "quarantine":
+            self.daemon.lead("blue", self.cp1, self.uri(self.storage.ha_directory), "owner-next").close()
+        else:
+            self.prepare(how, "delete", "blue", *((JOB_A,) if how == "jobs" else ()), "--yes")
+
+    def expire_trash(self):
+        self.clock.advance(wall=8 * DAY)
+        self.daemon.run_timers(HOUR, rounds=2)
+        self.assertEqual(self.daemon.get("/v1/trash")["trash"], [])
         self.wait_for_records()
-        self.assertEqual(len(restored), 1)
-        self.assert_exist(*restored)
+
+    def test_a_retirement_on_the_original_daemon_keeps_the_quarantines_and_the_trash_of_a_restored_store(self):
+        for storage, how in itertools.product(STORAGES[:2], ("jobs", "clusters", "quarantine")):
+            self.sandbox.reset({}, **storage)
+            jar, checkpoint = self.stopped_job()
+            self.set_aside(how)
+            self.restore()
+            self.assertEqual((self.wait_for_records()["failing"], len(self.records())), (0, 1), how)
+            self.use_store("store")
+            self.holdfast("clusters", "delete", "blue", "--with-files", "--unclaimed", "--yes")
+            self.expire_trash()
+            self.clock.advance(wall=400 * DAY)
+            self.prune()
+            self.assert_intact(checkpoint)
+            self.assert_exist(jar)
+
+    def test_the_record_remains_until_the_last_copy_of_its_job_has_left_the_store(self):
+        for storage in STORAGES[:2]:
+            self.sandbox.reset({}, **storage)
+            jar, _ = self.stopped_job()
+            other = self.record("blue", JOB_A)
+            self.wait_for_records()
+            own = self.records()
+            self.prepare("jobs", "delete", "blue", JOB_A, "--yes")
+            self.wait_for_records()
+            self.assertEqual(self.records(), own)
+            self.submit().suspend()
+            self.expire_trash()
+            self.assertEqual(self.records(), own)
+            self.prepare("jobs", "delete", "blue", JOB_A, "--yes")
+            self.wait_for_records()
+            self.expire_trash()
+            self.assertEqual(self.records(store="*"), [other])
+            self.assert_exist(jar)
+
+    def test_a_copy_of_the_store_keeps_the_record_of_a_submission_that_it_lacks(self):
+        used, _ = self.savepoints()
+        store = self.own_store()
+        self.stopped_job()
+        self.prepare("jobs", "delete", "blue", JOB_A, "--yes")
+        self.daemon.record_use()
+        self.daemon.kill()
+        self.clock.advance(wall=DAY)
+        lacking = self.record("blue", JOB_A, used, store)
+        self.clock.advance(wall=DAY)
+        self.sandbox.restart_daemon()
+        self.wait_for_records()
+        self.expire_trash()
+        self.assertEqual(self.records(), [lacking])
+
+    def test_two_stores_with_the_same_job_keep_both_restore_paths(self):
+        for first in "store", "second-store":
+            self.sandbox.reset({})
+            self.jar("blue", f"job_{JOB_A}")
+            paths = dict(zip(("store", "second-store"), self.savepoints()))
+            for name in sorted(paths, key=lambda each: each != first):
+                self.use_store(name)
+                job = self.submit(paths[name])
+                if name == "store":
+                    job.complete(1)
+                self.wait_for_records()
+                job.suspend()
+                self.clock.advance(wall=HOUR)
+            self.use_store("store")
+            PluginJob(self, "blue", JOB_A, self.cp1, submit=False).complete(2)
+            self.wait_for_records()
+            self.clock.advance(wall=400 * DAY)
+            self.prune()
+            self.assert_intact(paths["second-store"])
+
+    def test_a_record_that_vanishes_is_written_again_or_reported(self):
+        for storage in STORAGES:
+            self.sandbox.reset({}, **storage)
+            self.stopped_job()
+            self.wait_for_records()
+            (record,) = self.records()
+            self.daemon.run_timers(HOUR)
+            self.assertEqual(self.records(), [record])
+            shutil.rmtree(os.path.dirname(record))
+            self.daemon.run_timers(HOUR)
+            self.assertEqual((self.wait_for_records()["failing"], len(self.records())), (1, 0) if storage.get("in_hdfs") else (0, 1))
+
+    def test_a_job_on_an_old_plugin_gets_its_record_at_once(self):
+        for agent, count in ("holdfast-flink", 1), ("holdfast-flink (submission-records)", 0):
+            self.sandbox.reset({})
+            used, _ = self.savepoints()
+            self.wait_for_records()
+            self.submit(used, agent=agent)
+            self.daemon.run_timers(0)
+            self.assertEqual(self.restore_paths(), [self.uri(used)] * count)
+
+    def test_the_daemon_leaves_no_record_of_a_job_that_has_ended(self):
+        self.jar("green", "no_job")
+        job = self.submit(agent="holdfast-flink")
+        self.daemon.run_timers(0)
+        (record,) = self.records()
+        content = read(record)
+        job.cancel()
+        self.storage.write(record, content)  # as if its write had ended after Flink's cleanup
+        self.wait_for_records()
+        self.assertEqual(self.records(), [])
 
     def test_a_rehearsal_writes_nothing(self):
         self.stopped_job()
@@ -80,31 +182,16 @@ class DaemonRecords(WithRecords):
         self.assertEqual(self.wait_for_records(), {"listed": False, "working": False, "pending": 0, "failing": 0, "error": None})
         self.assertEqual(self.storage.snapshot(), before)
 
-    def test_a_restored_job_whose_cluster_has_ended_gets_no_record(self):
-        for storage in STORAGES:
-            self.sandbox.reset({}, **storage)
-            self.stopped_job()
-            self.jar("green", f"job_{JOB_B}")
-            shutil.rmtree(f"{self.storage.ha_directory}/blue")
-            self.restore()
-            self.assertEqual((self.records(), self.wait_for_records()["failing"]), ([], 0))
-
-    def test_a_restored_job_on_an_old_plugin_has_a_lasting_record_until_its_next_checkpoint(self):
-        self.stopped_job()
+    def test_a_restored_cluster_is_retired_after_the_records_of_the_lost_store_are_removed(self):
+        jar, checkpoint = self.stopped_job()
+        self.clock.advance(wall=2 * HOUR)
+        self.daemon.record_use()
         self.restore()
-        self.clock.advance(wall=HOUR)
-        job = PluginJob(self, "blue", JOB_A, self.cp1, submit=False)
-        self.wait_for_records()
-        self.assertEqual([each.endswith("-00000000") for each in self.records(store="*")], [True], "the original's JobManager may start again")
-        job.complete(2)
-        self.daemon.run_timers(11, rounds=2)
-        job.complete(3)  # subsumes the checkpoint that the daemon has listed
-        self.daemon.run_timers(9)
-        self.wait_for_records()
-        self.assertEqual([each.endswith("-00000000") for each in self.records(store="*")], [False])
-        job.suspend()
+        self.clock.advance(wall=2 * DAY)
+        self.prepare("gc", "run", "--ha-folder", self.storage.ha_directory, "--holdfast", "--sole", "--yes")
+        self.assertEqual(self.records(store="*"), self.records())
         self.prepare("clusters", "delete", "blue", "--with-files", "--unclaimed", "--yes")
-        self.assertEqual(self.records(store="*"), [])
+        self.assert_deleted(jar, checkpoint + "/_metadata")
 
     def test_the_restore_path_of_a_waiting_job_on_an_old_plugin_does_not_expire(self):
         for storage, has_jar, is_stopped in (*itertools.product(STORAGES[:2], (True, False), (True, False)), (STORAGES[2], True, False)):
@@ -131,18 +218,9 @@ class DaemonRecords(WithRecords):
         self.wait_for_records()
         moved = self.records()
         self.use_store("store")
-        self.assertEqual(self.records(store="*"), moved)
+        self.assertEqual(self.records(store="*"), sorted(moved + self.records()))
         self.prepare("clusters", "delete", "blue", "--with-files", "--unclaimed", "--yes")
         self.assert_exist(jar, *moved)
-
-    def test_the_daemon_writes_no_record_for_a_job_that_has_moved_right_after_its_stop(self):
-        self.jar("blue", f"job_{JOB_A}")
-        job = self.submit()
-        self.clock.advance(wall=HOUR)
-        job.suspend()
-        moved = self.record("blue", JOB_A)
-        self.wait_for_records()
-        self.assertEqual(self.records(store="*"), [moved])
 
     def test_an_application_without_ha_files_gets_a_record_if_its_state_shows_the_mount(self):
         for has_checkpoint, exists in itertools.product((False, True), repeat=2):

@@ -100,6 +100,7 @@ class DaemonRetention(Retention):
         self.assertEqual([each["measurement"] for each in self.daemon.get("/v1/usage")["directories"]], [None, None])
         self.assertNotIn(b"\nholdfast_usage_bytes{", self.daemon.get("/metrics"))
         self.turn()
+        self.turn()  # after a start, the first measurement can precede the read of the job's name
         expected = json.loads(self.prepare("usage", self.storage.root, "--holdfast", "-o", "json").output)
         for entry in expected["directories"]:
             del entry["last_write_time"]  # the CLI adds a date to each time

@@ -8,7 +8,8 @@ import shlex
 import uuid
 from unittest import mock
 
-from tests.deletion.clock import DAY
+from tests.lib.fake_s3 import ACCESS_DENIED
+from tests.deletion.clock import DAY, HOUR
 from tests.deletion.scenario import JOB_A, JOB_B, PluginJob
 from tests.deletion.test_retention import JOB_C, MONTH
 from tests.deletion.test_waiting_jobs import SecondDaemon
@@ -129,12 +130,39 @@ class SubmissionRecords(WithRecords):
         self.assert_intact(used)
         self.assert_deleted(unused + "/_metadata")
 
-    def test_a_record_is_obsolete_while_a_named_source_runs_its_job(self):
-        used, _ = self.savepoints()
-        self.record("blue", JOB_A, used)
-        self.commit(PluginJob(self, "blue", JOB_A, self.cp1))
-        self.prune()
-        self.assert_deleted(used + "/_metadata")
+    def test_a_running_job_does_not_release_the_state_of_its_copy_on_another_daemon(self):
+        for storage, has_object in itertools.product(({}, {"in_bucket": True}), (False, True)):
+            self.sandbox.reset({}, **storage)
+            used, unused = self.savepoints()
+            record = self.record("blue", JOB_A, used)
+            other = self.checkpoint(f"{self.cp1}/{JOB_A}", 2)
+            if has_object:
+                self.object_file(JOB_A, "ba9876543210-1", other)
+            job = PluginJob(self, "blue", JOB_A, self.cp1)
+            self.later(lambda: job.complete(3))
+            self.clock.advance(wall=100 * DAY)
+            self.prune()
+            self.assert_deleted(unused + "/_metadata")
+            self.assertEqual(self.holdfast("checkpoints", "delete", self.uri(other), "--holdfast", "--yes").code, 5)
+            self.assertEqual(self.holdfast("gc", "run", "blue", JOB_A, "--unlisted", "--yes").code, 5)
+            self.assert_intact(used)
+            self.assert_intact(other)
+            self.prepare("gc", "run", "--ha-folder", self.uri(self.storage.ha_directory), "--holdfast", "--sole", "--yes")
+            self.prune()
+            self.assert_deleted(record, used + "/_metadata")
+
+    def test_the_record_of_a_lost_store_does_not_stop_the_cleanup_of_a_running_job(self):
+        job = PluginJob(self, "blue", JOB_A, self.cp1)
+        self.record("blue", JOB_A, f"{job.directory}/chk-0")
+        subsumed = job.complete(1)
+        garbage = job.shared_file(), self.state_file(f"{job.directory}/taskowned")
+        self.clock.advance(wall=2 * DAY)
+        job.complete(2)
+        self.run_daemon_for(HOUR)
+        self.clock.advance(wall=8 * DAY)
+        job.complete(3)
+        self.prepare("gc", "run", "blue", JOB_A, "--delete", "--yes")
+        self.assert_deleted(*garbage, subsumed + "/_metadata")
 
     def test_an_unreadable_record_keeps_all_earlier_snapshots(self):
         for content in b"", b'{"format": 1, "restore_pa', b'{"format": 2, "restore_path": ""}', b" " * 100_000:
@@ -207,9 +235,34 @@ class SubmissionRecords(WithRecords):
             self.prune()
             self.assert_exist(object_)
 
+    def test_a_record_keeps_the_checkpoint_objects_of_a_cluster_with_an_encoded_id(self):
+        self.record("b%20c", JOB_A)
+        object_ = f"{self.storage.ha_directory}/b c/checkpoints_{JOB_A}/checkpoint-2-ba9876543210-1-01234567"
+        self.storage.write(object_, b"an object")
+        self.later(lambda: self.commit(PluginJob(self, "b%20c", JOB_B, self.cp2)))
+        self.clock.advance(wall=40 * DAY)
+        self.prune()
+        self.assert_exist(object_)
+
+    def test_checkpoint_objects_are_kept_if_the_encoded_directory_may_not_be_listed(self):
+        self.sandbox.reset({}, in_bucket=True)
+        self.enterContext(mock.patch.object(self.storage, "ha_directory", f"{self.storage.root}/h a"))
+        object_ = self.object_file(JOB_A, "ba9876543210-1", self.checkpoint(f"{self.cp1}/{JOB_A}", 2))
+        self.later(lambda: self.commit(PluginJob(self, "blue", JOB_B, self.cp2)))
+        self.clock.advance(wall=40 * DAY)
+        command = "gc", "run", "--ha-folder", self.uri(self.storage.ha_directory), "--holdfast", "--yes"
+        server = self.sandbox.bucket.server
+        server.before_request = lambda request: ACCESS_DENIED if request.query.get("prefix", "").startswith("h%20a") else None
+        self.holdfast(*command)
+        self.assert_exist(object_)
+        server.before_request = None
+        self.prepare(*command)
+        self.assert_deleted(object_)
+
     def test_the_later_checkpoint_objects_of_a_cluster_keep_its_jars_without_a_record(self):
-        for storage in ({}, {"in_bucket": True}):
+        for storage, name in itertools.product(({}, {"in_bucket": True}), ("ha", "h a")):
             self.sandbox.reset({}, **storage)
+            self.enterContext(mock.patch.object(self.storage, "ha_directory", f"{self.storage.root}/{name}"))
             jars = self.jar("blue", f"job_{JOB_A}"), self.jar("blue", f"application_{JOB_C}")
             self.later(self.cancelled_job)
             object_ = self.later(lambda: self.object_file(JOB_A, "ba9876543210-1", self.checkpoint(f"{self.cp1}/{JOB_A}", 2)))

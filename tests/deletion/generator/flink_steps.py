@@ -42,11 +42,10 @@ def _write_record(world: World, cluster: Cluster, job_id: str) -> None:
         return
     prefix = f"{world.storage.ha_directory}/{cluster.name}/blob/job_{job_id}/blob_holdfast-"
     content = json.dumps({"format": 1, "restore_path": cluster.restore_paths.get(job_id, "")}).encode()
-    own = prefix + world.daemon.get("/v1/status")["store_id"]
-    for path in glob.glob(prefix + "*"):
-        if not path.endswith("-00000000"):
-            _delete(world, path)
-    world.storage.write(f"{own}-{zlib.crc32(content):08x}-{2 * len(world.trace) + 1:08x}", content)
+    own = f"{prefix}{world.daemon.get('/v1/status')['store_id']}-{zlib.crc32(content):08x}-"
+    for path in glob.glob(own + "*"):
+        _delete(world, path)
+    world.storage.write(f"{own}{len(world.trace):08x}", content)
 
 
 def start_jobmanager(world: World, cluster: Cluster) -> bool:

@@ -106,15 +106,14 @@ class Snapshot:
 
 
 def _is_obsolete_record(world: World, actor: Actor, path: str, after: Snapshot) -> bool:
-    """The daemon may replace a submission record with its own, and the undo of an import may remove that of its target. No cleanup may remove one."""
+    """The daemon and the undo of an import may remove the daemon's own submission record of a job that its store no longer has. No cleanup may remove one."""
     directory, name = os.path.split(path)
-    if not name.startswith("blob_holdfast-"):
+    if not name.startswith("blob_holdfast-") or not actor.name.startswith(("undo of import", "the daemon", "a former leader")):
         return False
-    own = f"{directory}/blob_holdfast-{world.daemon.get('/v1/status')['store_id']}-"
-    if actor.name.startswith("undo of import"):
-        return path.startswith(own) and not any(store == "holdfast" and directory.endswith(f"/{cluster}/blob/job_{job_id}") for store, cluster, job_id, _ in after.jobs)
-    is_reserved = path.endswith("-00000000") and not path.startswith(own)  # by another store's import or restore
-    return actor.name in ("the daemon", "a former leader") and not is_reserved and any(each.startswith(own) for each in after.files)
+    held = [(cluster, job_id) for store, cluster, job_id, _ in after.jobs if store == "holdfast"]
+    held += [(each.cluster.name, job_id) for each in world.quarantines.values() for job_id in each.checkpoints if not actor.name.startswith("undo of import")]
+    return (name.startswith(f"blob_holdfast-{world.daemon.get('/v1/status')['store_id']}-")
+            and not any(directory.endswith(f"/{cluster}/blob/job_{job_id}") for cluster, job_id in held))
 
 
 def check(world: World, actor: Actor, before: Snapshot, change: Change) -> None:

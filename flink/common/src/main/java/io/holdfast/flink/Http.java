@@ -30,7 +30,9 @@ final class Http {
         if (viaProxy) {
             head.append("http://").append(to.authority);
         }
-        head.append(to.prefix).append(path).append(" HTTP/1.1\r\nHost: ").append(to.authority).append("\r\nUser-Agent: holdfast-flink\r\n");
+        head.append(to.prefix).append(path).append(" HTTP/1.1\r\nHost: ").append(to.authority);
+        // Without the comment, the daemon writes the submission record of each job at once.
+        head.append("\r\nUser-Agent: holdfast-flink (submission-records)\r\n");
         if (body != null || !method.equals("GET")) {
             head.append("Content-Length: ").append(body == null ? 0 : body.length).append("\r\n");
         }

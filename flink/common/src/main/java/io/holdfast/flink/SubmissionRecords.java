@@ -31,7 +31,6 @@ final class SubmissionRecords {
     private static final Logger LOG = LoggerFactory.getLogger(SubmissionRecords.class);
     /** Followed by STORE-HASH-RANDOM. Releases without these records treat the file as a JAR. */
     private static final String PREFIX = "blob_holdfast-";
-    private static final String LASTING_SUFFIX = "-00000000";
     private static final Duration SUBMISSION_WAIT = Duration.ofSeconds(2);
     private static final Duration RETRY_PAUSE_MAX = Duration.ofSeconds(60);
     private static final int THREADS = 4;
@@ -135,7 +134,7 @@ final class SubmissionRecords {
             }
         }
 
-        /** Flink deletes the whole directory with this job, so no other run with the same IDs can rely on it any longer. */
+        /** Replaces only records with the same store and content. Any other record may be of a job that a store can still start. */
         private void replaceRecords() throws IOException {
             FileSystem files = directory.getFileSystem();
             List<FileStatus> earlier = StateFiles.list(directory);
@@ -145,19 +144,14 @@ final class SubmissionRecords {
                     .findFirst()
                     .orElse(null);
             if (name == null) {
-                name = String.format("%s%08x", prefix, ThreadLocalRandom.current().nextInt() | 1);
+                name = String.format("%s%08x", prefix, ThreadLocalRandom.current().nextInt());
                 create(files, new Path(directory, name));
             }
             for (FileStatus each : earlier) {
-                if (isReplaced(each.getPath().getName()) && !each.getPath().getName().equals(name) && isCurrent()) {
+                if (each.getPath().getName().startsWith(prefix) && !each.getPath().getName().equals(name) && isCurrent()) {
                     files.delete(each.getPath(), false);
                 }
             }
-        }
-
-        /** The daemon removes the record of a restored or imported job after the next checkpoint. */
-        private boolean isReplaced(String name) {
-            return name.startsWith(PREFIX) && !name.endsWith(LASTING_SUFFIX);
         }
 
         private void create(FileSystem files, Path file) throws IOException {

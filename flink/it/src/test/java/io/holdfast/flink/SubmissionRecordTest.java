@@ -14,7 +14,9 @@ import org.junit.jupiter.api.Timeout;
 import java.io.IOException;
 import java.nio.file.Files;
 import java.nio.file.Path;
+import java.util.ArrayList;
 import java.util.List;
+import java.util.Set;
 
 /** The file that shows a job's metadata store and restore path on the storage. */
 @Timeout(60)
@@ -50,40 +52,45 @@ class SubmissionRecordTest extends Leading {
         graphs().addAndLock(NAME, graph);
     }
 
-    /** Returns the name of the job's only file. */
+    /** Returns the name of the store's only record with that content. */
     private String awaitRecord(String restorePath) throws Exception {
         String content = "{\"format\":1,\"restore_path\":\"" + restorePath + "\"}";
+        List<String> found = new ArrayList<>();
         Await.until("a record with " + content, () -> {
-            List<String> names = names();
+            found.clear();
             try {
-                return names.size() == 1 && names.get(0).startsWith("blob_holdfast-" + daemon.storeId + "-")
-                        && Files.readString(directory().resolve(names.get(0))).equals(content);
+                for (String name : names()) {
+                    if (name.startsWith("blob_holdfast-" + daemon.storeId + "-") && Files.readString(directory().resolve(name)).equals(content)) {
+                        found.add(name);
+                    }
+                }
+                return found.size() == 1;
             } catch (IOException e) {
                 return false;
             }
         });
-        return names().get(0);
+        return found.get(0);
     }
 
     @Test
-    void each_submission_replaces_the_record() throws Exception {
-        String earlier = "";
-        for (String restorePath : List.of("", "s3://b/savepoint-1", "s3://b/savepoint-1")) {
-            submit(restorePath);
-            String replaced = earlier;
-            Await.until("the new record", () -> !names().contains(replaced));
-            String name = awaitRecord(restorePath);
-            assertNotEquals(earlier, name);
-            earlier = name;
-            graphs().releaseAndTryRemove(NAME);
-        }
+    void a_submission_replaces_only_a_record_with_its_restore_path() throws Exception {
+        submit("");
+        String deleted = awaitRecord("");
+        graphs().releaseAndTryRemove(NAME);
+        submit("s3://b/savepoint-1");
+        String first = awaitRecord("s3://b/savepoint-1");
+        graphs().releaseAndTryRemove(NAME);
+        submit("s3://b/savepoint-1");
+        Await.until("the replacement", () -> !names().contains(first));
+        String second = awaitRecord("s3://b/savepoint-1");
+        assertNotEquals(first, second);
+        assertEquals(Set.of(deleted, second), Set.copyOf(names()));
     }
 
     @Test
-    void recovery_keeps_its_own_record_and_replaces_any_other() throws Exception {
+    void recovery_keeps_its_own_record_and_replaces_a_damaged_one() throws Exception {
         submit("/savepoint");
         String own = awaitRecord("/savepoint");
-        Files.writeString(directory().resolve("blob_holdfast-" + "5".repeat(32) + "-0-0"), "{}");
         leadAgain();
         graphs().getAndLock(NAME).retrieveState();
         assertEquals(own, awaitRecord("/savepoint"));
@@ -91,30 +98,22 @@ class SubmissionRecordTest extends Leading {
         Files.writeString(directory().resolve(own), "{");
         leadAgain();
         graphs().getAndLock(NAME).retrieveState();
-        awaitRecord("/savepoint");
-
-        daemon.storeId = "7".repeat(32);
-        leadAgain();
-        graphs().getAndLock(NAME).retrieveState();
-        awaitRecord("/savepoint");
+        Await.until("the replacement", () -> !names().contains(own));
+        assertEquals(List.of(awaitRecord("/savepoint")), names());
     }
 
     @Test
-    void record_of_an_import_is_left_to_its_daemon() throws Exception {
-        String target = "5".repeat(32);
-        Path imported = Files.createDirectories(directory()).resolve("blob_holdfast-" + target + "-12345678-00000000");
-        Path earlier = Files.createFile(directory().resolve("blob_holdfast-" + target + "-12345678-00000001"));
-        Files.createFile(imported);
+    void each_store_keeps_its_record() throws Exception {
         submit("/savepoint");
-        Await.until("the replacement", () -> !Files.exists(earlier));
-        assertTrue(Files.exists(imported));
-        String first = daemon.storeId;
-        daemon.storeId = target;
+        String first = awaitRecord("/savepoint");
+        daemon.storeId = "7".repeat(32);
         leadAgain();
         graphs().getAndLock(NAME).retrieveState();
-        Await.until("the target's record", () -> names().stream().noneMatch(each -> each.contains(first)));
-        assertEquals(2, names().size());
-        assertTrue(Files.exists(imported));
+        String recovered = awaitRecord("/savepoint");
+        graphs().releaseAndTryRemove(NAME);
+        submit("/savepoint");
+        Await.until("the replacement", () -> !names().contains(recovered));
+        assertEquals(Set.of(first, awaitRecord("/savepoint")), Set.copyOf(names()));
     }
 
     @Test
