@@ -52,7 +52,6 @@ struct hf_storage_dir {
     struct hf_gc_refs with_other_store;
     /* Metadata of an unknown cluster was not understood: it may name any file. */
     bool all_unreadable;
-    bool misses_records;
 };
 
 /* What Flink keeps where: a payload of HA metadata (STATE), a file of the BLOB server
@@ -469,11 +468,6 @@ static enum hf_status note_other_store(struct hf_storage_dir *dir, struct hf_byt
                            : status;
 }
 
-void hf_storage_dir_miss_records(struct hf_storage_dir *dir)
-{
-    dir->misses_records = true;
-}
-
 enum hf_status hf_storage_dir_show(struct hf_storage_dir *dir, const struct hf_gc_file *file)
 {
     struct place place = place_find(dir, file);
@@ -558,8 +552,6 @@ static enum hf_gc_reason object_certainty(const struct hf_storage_dir *dir,
     if (hf_gc_reason_verdict(sure) != HF_GC_DELETE)
         return sure;
     bool is_vouched_for = s->sole || sure == HF_GC_HA_ENDED;
-    if (dir->misses_records && !is_vouched_for)
-        return HF_GC_HA_UNREADABLE;
     if ((s->omits_objects || !(s->lists_objects || is_vouched_for)) &&
         !HF_MUTANT(leftovers_assume_listed_objects))
         return HF_GC_HA_NO_OBJECTS;

@@ -150,9 +150,6 @@ bool hf_storage_dir_is_old_graph(const struct hf_storage_dir *dir, const struct 
 HF_MUST_USE enum hf_status hf_storage_dir_other_job(struct hf_storage_dir *dir,
                                                     const struct hf_gc_file *file);
 
-/* Reports that the submission records could not be listed, so that any cluster may have one of another store. */
-void hf_storage_dir_miss_records(struct hf_storage_dir *dir);
-
 /* Whether a file may go. Call after every file was shown. Answers one of the HA_…
  * reasons of gc/sweep/plan.h, or FOREIGN, NO_TIME, FOLDER or EMPTY. */
 enum hf_gc_reason hf_storage_dir_judge(const struct hf_storage_dir *dir,

@@ -181,11 +181,8 @@ static enum hf_status scan_encoded(struct scan *s, struct hf_error *err)
     if (!hf_ha_encoded_storage(s->root, encoded, sizeof encoded))
         return HF_OK;
     const enum hf_status status = s->files->ops->list(s->files, encoded, true, on_encoded, s, &why);
-    if (status == HF_FORBIDDEN)
-        hf_storage_dir_miss_records(s->dir);
-    return status == HF_OK || status == HF_NOT_FOUND || status == HF_FORBIDDEN
-               ? HF_OK
-               : hf_error_set(err, status, "%s", why.text);
+    return status == HF_OK || status == HF_NOT_FOUND ? HF_OK
+                                                     : hf_error_set(err, status, "%s", why.text);
 }
 
 enum hf_status hf_leftovers_scan(struct hf_storage_dir *dir, struct hf_gc_files *files,

@@ -10,6 +10,7 @@ from unittest import mock
 
 from tests.lib.fake_s3 import ACCESS_DENIED
 from tests.deletion.clock import DAY, HOUR
+from tests.deletion.ha_store import Pointer
 from tests.deletion.scenario import JOB_A, JOB_B, PluginJob
 from tests.deletion.test_retention import JOB_C, MONTH
 from tests.deletion.test_waiting_jobs import SecondDaemon
@@ -139,7 +140,8 @@ class SubmissionRecords(WithRecords):
             if has_object:
                 self.object_file(JOB_A, "ba9876543210-1", other)
             job = PluginJob(self, "blue", JOB_A, self.cp1)
-            self.later(lambda: job.complete(3))
+            newest, now = self.later(lambda: self.checkpoint(job.directory, 3)), self.clock.now_ms()
+            job.session.add_checkpoint(job.id, Pointer(3, self.uri(newest), True, object=self.uri(self.object_file(job.id, "0123456789ab-3", newest))), now, now)
             self.clock.advance(wall=100 * DAY)
             self.prune()
             self.assert_deleted(unused + "/_metadata")
@@ -253,7 +255,7 @@ class SubmissionRecords(WithRecords):
         command = "gc", "run", "--ha-folder", self.uri(self.storage.ha_directory), "--holdfast", "--yes"
         server = self.sandbox.bucket.server
         server.before_request = lambda request: ACCESS_DENIED if request.query.get("prefix", "").startswith("h%20a") else None
-        self.holdfast(*command)
+        self.assertEqual(self.holdfast(*command).code, 8)
         self.assert_exist(object_)
         server.before_request = None
         self.prepare(*command)
