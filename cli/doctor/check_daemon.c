@@ -307,6 +307,39 @@ static void check_workloads(struct hf_doctor *d)
         hf_doctor_omit(d, WORKLOADS, "no cluster is known to be managed by the operator");
 }
 
+#define RECORDS "daemon.records"
+
+static void check_records(struct hf_doctor *d)
+{
+    struct hf_error err;
+    json_auto_t *status = NULL;
+
+    if (!hf_doctor_wants(d, RECORDS))
+        return;
+    if (hf_cli_get(d->cli, "/v1/gc", &status, &err) != HF_OK) {
+        hf_doctor_not_asked(d, RECORDS, "not checked: %s", err.text);
+        return;
+    }
+    const json_t *records = json_object_get(status, "records");
+    if (records == NULL)
+        hf_doctor_not_asked(d, RECORDS, "not checked: the daemon is an older version");
+    else if (strcmp(hf_cli_text(status, "policy", ""), "off") == 0)
+        hf_doctor_not_asked(d, RECORDS,
+                            "not checked: with gc.policy: off, the daemon writes no record");
+    else if (hf_json_int(records, "failing") > 0)
+        hf_doctor_warn(d, RECORDS,
+                       "give the daemon write access to high-availability.storageDir, or name this "
+                       "daemon in every cleanup of that storage",
+                       "%lld submission record(s) may be missing; %s",
+                       (long long)hf_json_int(records, "failing"),
+                       hf_cli_text(records, "error", "-"));
+    else if (!json_is_true(json_object_get(records, "listed")) ||
+             hf_json_int(records, "pending") > 0)
+        hf_doctor_not_asked(d, RECORDS, "not checked: the daemon is still checking its records");
+    else
+        hf_doctor_ok(d, RECORDS, "the daemon has found or written the record of each job");
+}
+
 void hf_doctor_daemon(struct hf_doctor *d)
 {
     json_t *answers[HF_CLI_ENDPOINTS_MAX] = {NULL};
@@ -322,6 +355,7 @@ void hf_doctor_daemon(struct hf_doctor *d)
     check_answers(d);
     check_probes(d, answers);
     check_workloads(d);
+    check_records(d);
     for (size_t i = 0; i < HF_CLI_ENDPOINTS_MAX; i++)
         json_decref(answers[i]);
 }

@@ -98,6 +98,8 @@ const struct hf_doctor_check hf_doctor_checks[] = {
     {"daemon.workloads", "the daemon reads the workloads of the operator's clusters",
      "otherwise a failed upgrade or an eviction looks like a suspension, and raises no critical "
      "alert"},
+    {"daemon.records", "each job of the daemon has a submission record",
+     "without it, a cleanup that does not name this daemon can delete the job's files"},
     {"mirror.target", "mirror.target exists, and the daemon can write to it",
      "otherwise no checkpoint is copied"},
     {"mirror.readable", "other users can read a mirror in a directory",

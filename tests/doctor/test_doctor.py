@@ -544,6 +544,17 @@ class Daemons(DoctorTest):
         with Daemon(session_proof__of__death="false") as daemon:
             self.assertEqual(wait_for(daemon, "probing is disabled"), "SKIPPED")
 
+    @breaks("daemon.records")
+    def test_submission_records_that_cannot_be_written(self):
+        def look(policy="report", **records):
+            gc = {"policy": policy, **({"records": {"listed": True, "pending": 0, "failing": 0, "error": None, **records}} if records else {})}
+            with Fake({"GET /v1/status": (200, self.status), "GET /v1/gc": (200, gc)}) as daemon:
+                return self.doctor("--only", "daemon.records", "--endpoint", daemon.url)
+        self.fine(look(failing=0), "daemon.records")
+        self.bad(look(failing=2, error="a cause"), "daemon.records", "a cause", "WARN")
+        for found in look(), look(pending=1), look(listed=False), look("off", failing=0):
+            self.assertEqual(found.states("daemon.records"), {"SKIPPED"})
+
     @breaks("daemon.workloads")
     def test_clusters_of_the_operator_whose_workload_is_not_read(self):
         def deploy(daemon, cluster, owner, **marker):
