@@ -14,42 +14,74 @@
 #include <string.h>
 
 #define TRASH "/trash/"
+#define APPLICATION "/application"
+
+/* The text after the cluster's path. */
+static const char *rest_of(const char *place)
+{
+    const char *name = strchr(place + strlen("/clusters/"), '/');
+
+    return name != NULL ? name + 1 + strcspn(name + 1, "/") : place + strlen(place);
+}
+
+static bool is_of_application(const char *place)
+{
+    return strstr(rest_of(place), APPLICATION) != NULL;
+}
 
 bool hf_held_place_cluster(const char *place, struct hf_cluster_ref *out)
 {
-    const char *name = strchr(place + strlen("/clusters/"), '/');
-    const size_t size = name != NULL ? (size_t)(name + 1 - place) + strcspn(name + 1, "/") : 0;
+    const char *rest = rest_of(place);
 
-    snprintf(out->path, sizeof out->path, "%.*s", (int)size, place);
-    return place[size] != '\0';
+    snprintf(out->path, sizeof out->path, "%.*s", (int)(rest - place), place);
+    return rest[0] != '\0' && strcmp(rest, APPLICATION) != 0;
 }
 
-/* The keys of one copy; see docs/internals/storage-format.md. */
-struct keys {
+void hf_held_place_active(const char *place, struct hf_cluster_ref *out)
+{
+    snprintf(out->path, sizeof out->path, "%.*s%s", (int)(rest_of(place) - place), place,
+             is_of_application(place) ? APPLICATION : "");
+}
+
+/* `set` has the keys of a place; see docs/internals/storage-format.md. */
+static bool application_exists(struct hf_keyspace ks, const struct hf_cluster_ref *set,
+                               const char *id)
+{
+    struct hf_payload_info info;
+
+    return hf_payload_get(ks, set, "applications", id, &info) &&
+           !hf_payload_is_ended(ks, set, "applications", id, &info);
+}
+
+static bool job_read(struct hf_keyspace ks, const struct hf_cluster_ref *set, const char *trash,
+                     const char *id, struct hf_held_job *out)
+{
     char graph[HF_KEY_SIZE_MAX + 1];
     char data[HF_KEY_SIZE_MAX + 1];
-};
-
-/* `trash` is the ID of the place's trash entry, or "". False: the job has ended. */
-static bool keys_find(struct hf_keyspace ks, const char *place, const char *trash, const char *id,
-                      struct keys *out)
-{
+    struct hf_checkpoint_info checkpoint;
     struct hf_trash_info head;
-    struct hf_cluster_ref set;
+    struct hf_entry entry;
+    struct hf_walk walk;
 
     if (trash[0] != '\0' && hf_catalog_trash_get(ks, trash, &head) && head.job[0] != '\0') {
-        snprintf(out->graph, sizeof out->graph, TRASH "%.32s/graph", trash);
-        snprintf(out->data, sizeof out->data, TRASH "%.32s/job", trash);
-        return true;
+        snprintf(graph, sizeof graph, TRASH "%.32s/graph", trash);
+        snprintf(data, sizeof data, TRASH "%.32s/job", trash);
+    } else {
+        const enum hf_job_state state = hf_job_state_get(ks, set, id);
+        if (state == HF_JOB_ENDING || state == HF_JOB_ENDED)
+            return false;
+        snprintf(graph, sizeof graph, "%s/graphs/%.32s", set->path, id);
+        snprintf(data, sizeof data, "%s/jobs/%.32s", set->path, id);
     }
-    if (trash[0] != '\0')
-        snprintf(set.path, sizeof set.path, TRASH "%.32s/former", trash);
-    else
-        hf_text_copy(set.path, sizeof set.path, place);
-    snprintf(out->graph, sizeof out->graph, "%s/graphs/%.32s", set.path, id);
-    snprintf(out->data, sizeof out->data, "%s/jobs/%.32s", set.path, id);
-    const enum hf_job_state state = hf_job_state_get(ks, &set, id);
-    return state != HF_JOB_ENDING && state != HF_JOB_ENDED;
+    bool exists = hf_key_get(ks, graph, &entry) && hf_payload_decode(&entry, &out->graph);
+    if (!exists)
+        out->graph = (struct hf_payload_info){.revision = 0};
+    for (hf_walk_init(&walk, ks, data, "/checkpoints/"); hf_walk_step(&walk); exists = true) {
+        if (hf_checkpoint_decode(walk.entry.value, &checkpoint) &&
+            !hf_bytes_text(checkpoint.pointer, out->checkpoint, sizeof out->checkpoint))
+            out->checkpoint[0] = '\0';
+    }
+    return exists;
 }
 
 bool hf_held_job_read(struct hf_keyspace ks, const char *place, const char *id,
@@ -57,34 +89,32 @@ bool hf_held_job_read(struct hf_keyspace ks, const char *place, const char *id,
 {
     char ns[HF_NAME_MAX + 1];
     char name[HF_NAME_MAX + 1];
-    struct hf_checkpoint_info checkpoint;
+    char trash[HF_JOB_ID_SIZE] = "";
     struct hf_cluster_info info;
     struct hf_cluster_ref cluster;
-    struct hf_entry entry;
-    struct hf_walk walk;
-    struct keys keys;
+    struct hf_cluster_ref set;
+    const char *rest = rest_of(place);
 
+    *out = (struct hf_held_job){.is_application = is_of_application(place)};
     hf_held_place_cluster(place, &cluster);
-    const char *rest = place + strlen(cluster.path);
-    const char *trash = strncmp(rest, TRASH, strlen(TRASH)) == 0 ? rest + strlen(TRASH) : "";
-    if (!keys_find(ks, place, trash, id, &keys) ||
+    if (strncmp(rest, TRASH, strlen(TRASH)) == 0) {
+        snprintf(trash, sizeof trash, "%.32s", rest + strlen(TRASH));
+        snprintf(set.path, sizeof set.path, TRASH "%s/former", trash);
+    } else {
+        snprintf(set.path, sizeof set.path, "%.*s",
+                 (int)(strlen(place) - (out->is_application ? strlen(APPLICATION) : 0)), place);
+    }
+    if (!(out->is_application ? application_exists(ks, &set, id)
+                              : job_read(ks, &set, trash, id, out)) ||
         !(trash[0] != '\0' ? hf_deletion_registration(ks, &cluster, trash, &info)
                            : hf_cluster_get(ks, &cluster, &info)) ||
         info.storage_dir[0] == '\0' || !hf_cluster_ref_names(cluster.path, ns, name, sizeof ns))
         return false;
-    bool exists = hf_key_get(ks, keys.graph, &entry) && hf_payload_decode(&entry, &out->graph);
-    if (!exists)
-        out->graph = (struct hf_payload_info){.revision = 0};
-    out->checkpoint[0] = '\0';
-    for (hf_walk_init(&walk, ks, keys.data, "/checkpoints/"); hf_walk_step(&walk); exists = true) {
-        if (hf_checkpoint_decode(walk.entry.value, &checkpoint) &&
-            !hf_bytes_text(checkpoint.pointer, out->checkpoint, sizeof out->checkpoint))
-            out->checkpoint[0] = '\0';
-    }
-    hf_ha_jar_directory(info.storage_dir, name, "job", id, out->directory, sizeof out->directory);
+    hf_ha_jar_directory(info.storage_dir, name, out->is_application ? "application" : "job", id,
+                        out->directory, sizeof out->directory);
     out->registered_ms = info.registered_ms;
     out->is_retired = trash[0] != '\0' && hf_deletion_has_files(ks, cluster.path, trash);
-    return exists;
+    return true;
 }
 
 /* ---------------------------------------------------------------------------- the listing */
@@ -93,9 +123,14 @@ bool hf_held_job_read(struct hf_keyspace ks, const char *place, const char *id,
 static void set_list(struct hf_keyspace ks, const char *place, const char *set,
                      struct hf_job_listing *out)
 {
+    char applications[HF_KEY_SIZE_MAX + sizeof APPLICATION];
     char id[HF_JOB_ID_SIZE] = "";
     struct hf_walk walk;
 
+    snprintf(applications, sizeof applications, "%s" APPLICATION, place);
+    for (hf_walk_init(&walk, ks, set, "/applications/");
+         hf_walk_step(&walk) && !HF_MUTANT(records_skip_applications);)
+        hf_job_listing_add(out, applications, walk.rest);
     for (hf_walk_init(&walk, ks, set, "/graphs/"); hf_walk_step(&walk);)
         hf_job_listing_add(out, place, walk.rest);
     for (hf_walk_init(&walk, ks, set, "/jobs/"); hf_walk_step(&walk);) {

@@ -2,7 +2,8 @@
  * quarantine or in the trash. These functions perform no I/O, and may run on any thread.
  *
  * The store can hold several copies of a job. The *place* of a copy is the path of its cluster, followed by "/former/<id>"
- * for a quarantine, or by "/trash/<id>" for an entry of the trash. */
+ * for a quarantine, or by "/trash/<id>" for an entry of the trash. An application counts as a job, and its place ends
+ * with "/application", because it can have the ID of its job. */
 #ifndef HF_DAEMON_RECORDS_HELD_JOBS_H
 #define HF_DAEMON_RECORDS_HELD_JOBS_H
 
@@ -10,7 +11,7 @@
 #include "gc/files.h"
 
 struct hf_held_job {
-    /* blob is "": the job has only checkpoints. */
+    /* blob is "": the job has only checkpoints, or is an application. */
     struct hf_payload_info graph;
     /* Of its JARs. */
     char directory[HF_GC_FILES_PATH_MAX];
@@ -19,6 +20,7 @@ struct hf_held_job {
     uint64_t registered_ms; /* of its cluster */
     /* It was deleted together with its files. */
     bool is_retired;
+    bool is_application;
 };
 
 /* False: the place has no such job, the job has ended, or its cluster has registered no storageDir. */
@@ -26,6 +28,9 @@ bool hf_held_job_read(struct hf_keyspace ks, const char *place, const char *id,
                       struct hf_held_job *out);
 /* Writes the cluster of a place. Returns whether the place is a quarantine or in the trash. */
 bool hf_held_place_cluster(const char *place, struct hf_cluster_ref *out);
+
+/* Writes the place that the copy has when it is neither quarantined nor deleted. */
+void hf_held_place_active(const char *place, struct hf_cluster_ref *out);
 
 /* As hf_stored_jobs_list for all clusters, with the place as each job's `cluster`. */
 void hf_held_jobs_list(struct hf_keyspace ks, const struct hf_config *config, const char *clusters,

@@ -144,7 +144,7 @@ static void removal_end(struct hf_recorder *r, struct recorded_job *job,
 
     if (result->error.status != HF_OK && job->failure == NULL)
         failure_log(job, result);
-    hf_held_place_cluster(job->entry.listed.cluster, &cluster);
+    hf_held_place_active(job->entry.listed.cluster, &cluster);
     memcpy(id, job->entry.listed.id, sizeof id);
     hf_job_table_remove(&r->table, &job->entry);
     hf_recorder_submitted(r, cluster.path, id);
@@ -195,7 +195,9 @@ static void order_send(struct hf_run *run, struct hf_bytes graph)
         .action = attempt->action,
         .job = {.directory = job->directory != NULL ? job->directory : "",
                 .store_id = store_id,
-                .creation = attempt->held.is_retired ? HF_RECORD_BESIDE_FILES : HF_RECORD_IF_SAFE,
+                .creation = attempt->held.is_retired || attempt->held.is_application
+                                ? HF_RECORD_BESIDE_FILES
+                                : HF_RECORD_IF_SAFE,
                 .checkpoint = attempt->held.checkpoint},
         .graph = graph,
         .name = job->name != NULL ? job->name : ""};
@@ -240,18 +242,23 @@ static bool has_other_copy(const struct hf_recorder *r, const struct hf_listed_j
     const struct hf_job_table *table = &r->table;
     char prefix[HF_KEY_SIZE_MAX];
     struct hf_cluster_ref cluster;
-    struct hf_held_job active;
+    struct hf_cluster_ref active;
+    struct hf_held_job held;
 
     hf_held_place_cluster(job->cluster, &cluster);
+    hf_held_place_active(job->cluster, &active);
     snprintf(prefix, sizeof prefix, "%s/", cluster.path);
     for (size_t i = hf_job_table_place(table, prefix, ""); i < table->count; i++) {
         const struct hf_tabled_job *other = table->jobs[i];
         if (strncmp(other->listed.cluster, prefix, strlen(prefix)) != 0)
             break;
-        if (other->is_listed && strcmp(other->listed.id, job->id) == 0)
+        if (!other->is_listed || strcmp(other->listed.id, job->id) != 0)
+            continue;
+        hf_held_place_active(other->listed.cluster, &cluster);
+        if (strcmp(cluster.path, active.path) == 0)
             return true;
     }
-    return hf_held_job_read(state_of(r), cluster.path, job->id, &active);
+    return hf_held_job_read(state_of(r), active.path, job->id, &held);
 }
 
 /* Only a listing shows whether the job has moved to another place. */

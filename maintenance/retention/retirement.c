@@ -569,16 +569,16 @@ static enum hf_status on_blob(void *arg, const struct hf_gc_entry *entry)
     char job[HF_GC_JOB_SIZE + 1];
     char home[151];
 
-    if (strncmp(entry->path, "job_", 4) != 0 ||
-        hf_submission_record_of(name, &r->stores) != HF_FOREIGN_RECORD)
+    if (hf_submission_record_of(name, &r->stores) != HF_FOREIGN_RECORD)
         return HF_OK;
-    snprintf(job, sizeof job, "%s", entry->path + 4);
+    snprintf(job, sizeof job, "%s", strncmp(entry->path, "job_", 4) == 0 ? entry->path + 4 : "");
     if (!hf_shell_word(l->home, home, sizeof home))
         snprintf(home, sizeof home, "DIR");
     snprintf(l->why, sizeof l->why,
-             "the job was started on another daemon, imported there, or has not run since a "
-             "restore of the store. If it has "
-             "ended there, undo this deletion, run `holdfast gc run --ha-folder %s --holdfast "
+             "another metadata store has the job, or had it before a restore. Name its daemon. If "
+             "the job has "
+             "ended there, or that store is lost, undo this deletion, run `holdfast gc run "
+             "--ha-folder %s --holdfast "
              "--ended-cluster %.60s --min-age 1m`, "
              "and repeat the deletion with --unclaimed",
              home, hf_location_name(r->cluster));

@@ -10,6 +10,7 @@ from tests.deletion.clock import DAY, HOUR
 from tests.deletion.scenario import JOB_A, JOB_B, PluginJob
 from tests.deletion.storage import read
 from tests.deletion.test_submission_records import OTHER_STORE, WithRecords
+from tests.lib import recovery_files
 
 STORAGES = {}, {"in_bucket": True}, {"in_hdfs": True}
 
@@ -88,6 +89,25 @@ class DaemonRecords(WithRecords):
             self.prune()
             self.assert_intact(checkpoint)
             self.assert_exist(jar)
+
+    def test_an_application_without_a_job_keeps_its_jar_in_a_restored_store(self):
+        for storage, is_restored in itertools.product(STORAGES[:2], (True, False)):
+            self.sandbox.reset({}, **storage)
+            jar = self.jar("blue", f"application_{JOB_A}")
+            job = PluginJob(self, "blue", JOB_A, self.cp1, submit=False)
+            for application in JOB_A, JOB_B:
+                job.session.call("PUT", f"/applications/{application}", recovery_files.application(application, b"a jar"))
+            job.suspend()
+            if is_restored:
+                self.restore()
+                self.use_store("store")
+            self.assertEqual(self.wait_for_records()["failing"], 0)
+            self.assertFalse(os.path.exists(f"{self.storage.ha_directory}/blue/blob/application_{JOB_B}"))
+            self.prepare("clusters", "delete", "blue", "--with-files", "--yes")
+            self.expire_trash()
+            self.prune()
+            (self.assert_exist if is_restored else self.assert_deleted)(jar)
+            self.assertEqual(len(glob.glob(os.path.dirname(jar) + "/blob_holdfast-*")), is_restored)
 
     def test_the_record_remains_until_the_last_copy_of_its_job_has_left_the_store(self):
         for storage in STORAGES[:2]:
