@@ -310,6 +310,15 @@ static void attempt_start(struct hf_run *run)
 
 /* ---------------------------------------------------------------------------- the table */
 
+static bool job_is_wanted(struct hf_job_table *table, const struct hf_listed_job *listed,
+                          const struct hf_tabled_job *known)
+{
+    (void)table;
+    (void)listed;
+    (void)known;
+    return true;
+}
+
 static void job_update(struct hf_job_table *table, struct hf_tabled_job *entry,
                        const struct hf_listed_job *listed)
 {
@@ -386,6 +395,7 @@ struct hf_recorder *hf_recorder_new(struct hf_runner *runner, struct hf_service 
 {
     static const struct hf_job_table_ops table_ops = {.job_size = sizeof(struct recorded_job),
                                                       .list = hf_held_jobs_list,
+                                                      .wants = job_is_wanted,
                                                       .update = job_update,
                                                       .outlives = job_outlives,
                                                       .release = job_release,

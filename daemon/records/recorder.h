@@ -14,7 +14,7 @@ struct hf_recorder *hf_recorder_new(struct hf_runner *runner, struct hf_service 
                                     const uint64_t *store_made_ms);
 
 /* Checks the job's record at once. */
-void hf_recorder_submitted(struct hf_recorder *recorder, const char *cluster_path, const char *job);
+void hf_recorder_submitted(struct hf_recorder *recorder, const char *cluster_path, const char *id);
 
 /* A new reference: the member "records" of GET /v1/gc. `clusters`: patterns as in hf_identity. */
 json_t *hf_recorder_status(const struct hf_recorder *recorder, const char *clusters);

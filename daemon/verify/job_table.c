@@ -132,7 +132,7 @@ static bool table_merge(struct hf_job_table *t)
     for (size_t i = 0; i < t->listing.count; i++) {
         struct hf_listed_job *listed = &t->listing.at[i];
         struct hf_tabled_job *known = merge_up_to(t, &m, listed);
-        if (t->ops->wants != NULL && !t->ops->wants(t, listed, known))
+        if (!t->ops->wants(t, listed, known))
             continue;
         struct hf_tabled_job *job = known != NULL ? known : job_new(t, listed->cluster);
         if (job == NULL)

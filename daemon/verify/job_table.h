@@ -20,7 +20,7 @@ struct hf_job_table_ops {
     /* Runs on the runner's thread. NULL: hf_stored_jobs_list. */
     void (*list)(struct hf_keyspace ks, const struct hf_config *config, const char *clusters,
                  struct hf_job_listing *out);
-    /* Whether a listed job belongs in the table. `known` is its entry, or NULL. NULL: all do. */
+    /* Whether a listed job belongs in the table. `known` is its entry, or NULL. */
     bool (*wants)(struct hf_job_table *table, const struct hf_listed_job *listed,
                   const struct hf_tabled_job *known);
     /* Called before `job` takes the values of `listed`. A new entry is zero. */
