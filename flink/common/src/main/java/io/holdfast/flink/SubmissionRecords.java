@@ -23,7 +23,7 @@ import java.util.concurrent.TimeUnit;
 /**
  * Writes a submission record for each job: a small file that shows the job's metadata store and its restore path to a cleanup that
  * does not read that store. With Flink's own HA, the job graph on the storage shows the same. The record is beside the job's JARs,
- * so Flink deletes it when the job ends.
+ * so Flink deletes it when the job ends, unless another store has a record there too.
  *
  * <p>Flink deletes all HA data of a job whose submission fails, so a failed write is only logged and repeated.
  */
@@ -75,6 +75,44 @@ final class SubmissionRecords {
         }
     }
 
+    /** Whether another metadata store has a job or an application of this cluster, and so needs its JARs. */
+    boolean isClusterShared() throws IOException {
+        for (FileStatus each : StateFiles.list(blobs(""))) {
+            if (each.isDir() && StateFiles.list(each.getPath()).stream().anyMatch(this::isForeign)) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    /**
+     * If another metadata store has a record in the directory, removes only the records of this store, and returns true.
+     *
+     * @param name job_ID or application_ID
+     */
+    boolean leaveToOtherStore(String name) throws IOException {
+        List<FileStatus> files = StateFiles.list(blobs("/" + name));
+        if (files.stream().noneMatch(this::isForeign)) {
+            return false;
+        }
+        for (FileStatus each : files) {
+            if (each.getPath().getName().startsWith(PREFIX) && !isForeign(each)) {
+                each.getPath().getFileSystem().delete(each.getPath(), false);
+            }
+        }
+        return true;
+    }
+
+    private boolean isForeign(FileStatus file) {
+        String name = file.getPath().getName();
+        return name.startsWith(PREFIX) && !name.startsWith(PREFIX + storeId + "-");
+    }
+
+    /** As in Flink's BlobUtils, the percent-encoded URI is used as a literal path. */
+    private Path blobs(String below) {
+        return new Path(HighAvailabilityServicesUtils.getClusterHighAvailableStoragePath(cluster.configuration).toUri() + "/blob" + below);
+    }
+
     private Write start(String job, Object graph, boolean mayExist) throws IOException {
         String restorePath = RunFacts.restorePath(graph);
         Leadership fence = cluster.leadership();
@@ -106,9 +144,7 @@ final class SubmissionRecords {
             this.content = content;
             this.mayExist = mayExist;
             this.prefix = String.format("%s%s-%08x-", PREFIX, storeId, Arrays.hashCode(content));
-            // As in Flink's BlobUtils, the percent-encoded URI is used as a literal path.
-            String base = HighAvailabilityServicesUtils.getClusterHighAvailableStoragePath(cluster.configuration).toUri().toString();
-            this.directory = new Path(base + "/blob/job_" + job);
+            this.directory = blobs("/job_" + job);
         }
 
         private boolean isCurrent() {

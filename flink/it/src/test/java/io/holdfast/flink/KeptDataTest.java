@@ -251,7 +251,7 @@ class KeptDataTest extends Leading {
     }
 
     /** Up to 1.18 it has another name, and closes the store too. */
-    private static void cleanUpAll(BlobStoreService jars) throws ReflectiveOperationException {
+    static void cleanUpAll(BlobStoreService jars) throws ReflectiveOperationException {
         for (Method method : BlobStoreService.class.getMethods()) {
             if (method.getName().toLowerCase(Locale.ROOT).endsWith("cleanupalldata")) {
                 method.invoke(jars);

@@ -4,8 +4,11 @@ import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import org.apache.flink.api.common.JobID;
 import org.apache.flink.configuration.Configuration;
 import org.apache.flink.configuration.HighAvailabilityOptions;
+import org.apache.flink.runtime.blob.BlobStoreService;
+import org.apache.flink.runtime.blob.BlobUtils;
 import org.apache.flink.runtime.jobgraph.JobGraph;
 import org.apache.flink.runtime.jobgraph.SavepointRestoreSettings;
 import org.junit.jupiter.api.Test;
@@ -114,6 +117,26 @@ class SubmissionRecordTest extends Leading {
         submit("/savepoint");
         Await.until("the replacement", () -> !names().contains(recovered));
         assertEquals(Set.of(first, awaitRecord("/savepoint")), Set.copyOf(names()));
+    }
+
+    @Test
+    void the_end_of_a_job_leaves_the_files_of_another_store() throws Exception {
+        submit("/savepoint");
+        awaitRecord("/savepoint");
+        Files.createFile(directory().resolve("blob_p-1"));
+        Path other = Files.createFile(directory().resolve("blob_holdfast-" + "5".repeat(32) + "-12345678-12345678"));
+        Path alone = Files.createDirectories(directory().resolveSibling("job_" + new JobID(3, 4)));
+        Configuration withHa = configuration();
+        withHa.setString(HighAvailabilityOptions.HA_MODE.key(), "zookeeper");
+        BlobStoreService jars = Jars.keep(BlobUtils.createBlobStoreFromConfig(withHa), cluster);
+        assertTrue(jars.deleteAll(JOB) && jars.deleteAll(new JobID(3, 4)));
+        KeptDataTest.cleanUpAll(jars);
+        assertEquals(Set.of("blob_p-1", other.getFileName().toString()), Set.copyOf(names()));
+        assertTrue(Files.notExists(alone));
+
+        Files.delete(other);
+        KeptDataTest.cleanUpAll(jars);
+        assertTrue(Files.notExists(directory()));
     }
 
     @Test
