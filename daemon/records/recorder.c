@@ -23,6 +23,8 @@ enum {
     /* In this time, the plugin writes its own record, a retirement moves the job's files, or a failover ends. */
     DELAY_MS = 20 * 1000,
     RECHECK_MS = 3600 * 1000,
+    /* A plugin up to 0.8.0 that ends the job in another store deletes all records of the job. */
+    SHARED_RECHECK_MS = 60 * 1000,
     /* limit.payload may have been higher when a graph was stored. A Java array holds no more. */
     GRAPH_BYTES_MAX = INT32_MAX,
 };
@@ -34,6 +36,8 @@ struct recorded_job {
     char *name;              /* of the record that the last attempt has found or written, or NULL */
     uint64_t graph_revision; /* as of the last attempt */
     bool is_restored;
+    bool has_other_store;
+    bool is_running; /* with a leader and a checkpoint */
     bool is_checked; /* since its submission */
     bool is_dropped; /* by the last listing */
     char *failure;   /* NULL: the last attempt has succeeded */
@@ -119,6 +123,12 @@ static void failure_log(const struct recorded_job *job, const struct hf_record_r
            job->entry.listed.id, hf_log_quote(result->error.text).text);
 }
 
+/* The checkpoint objects of a running job protect it too. */
+static uint64_t recheck_ms(const struct recorded_job *job)
+{
+    return job->has_other_store && !job->is_running ? SHARED_RECHECK_MS : RECHECK_MS;
+}
+
 static void write_end(struct recorded_job *job, const struct hf_record_result *result)
 {
     struct hf_task *task = &job->entry.task;
@@ -131,7 +141,8 @@ static void write_end(struct recorded_job *job, const struct hf_record_result *r
     job->is_checked = task->due_at == HF_NEVER || has_failed;
     if (!has_failed)
         task->failures = 0;
-    schedule(job, has_failed ? hf_task_fail(task) : RECHECK_MS);
+    job->has_other_store = result->outcome.has_other_store;
+    schedule(job, has_failed ? hf_task_fail(task) : recheck_ms(job));
 }
 
 /* A record that remains only keeps more files, so a failed removal is not repeated. The job may have been submitted
@@ -161,7 +172,7 @@ static void attempt_end(struct hf_run *run, const struct hf_record_result *resul
     } else if (job != NULL && action == HF_RECORD_WRITE) {
         write_end(job, result);
     } else if (job != NULL && result->error.status == HF_OK) {
-        schedule(job, RECHECK_MS);
+        schedule(job, recheck_ms(job));
     } else if (job != NULL) {
         job->is_checked = false;
         schedule(job, 0);
@@ -300,6 +311,9 @@ static void attempt_start(struct hf_run *run)
         attempt->action = HF_RECORD_LOOK;
     text_replace(&job->directory, held->directory);
     job->graph_revision = held->graph.revision;
+    job->is_running =
+        held->checkpoint[0] != '\0' &&
+        hf_leader_get(state_of(r), job->entry.listed.cluster, &(struct hf_leader_info){.fence = 0});
     job->is_restored = held->registered_ms < *r->store_made_ms;
     if (attempt->action == HF_RECORD_WRITE && held->graph.blob[0] != '\0')
         hf_blob_read(r->table.service->blob, &attempt->graph, held->graph.blob, 0, 0,

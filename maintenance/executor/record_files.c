@@ -27,6 +27,7 @@ struct listing {
     char path[HF_GC_FILES_PATH_MAX];
     bool exists;
     bool has_file;
+    bool has_other_store;
     /* The records of this store. */
     struct record *at;
     size_t count;
@@ -41,8 +42,10 @@ static enum hf_status on_entry(void *arg, const struct hf_gc_entry *entry)
 
     snprintf(stores.at[0], sizeof stores.at[0], "%s", l->job->store_id);
     l->has_file |= entry->kind == HF_GC_FILE;
-    if (hf_submission_record_of(HF_BYTES_OF_STRING(entry->path), &stores) != HF_OWN_RECORD ||
-        entry->kind != HF_GC_FILE || size >= sizeof record.name)
+    const enum hf_submission_record kind =
+        hf_submission_record_of(HF_BYTES_OF_STRING(entry->path), &stores);
+    l->has_other_store |= kind == HF_FOREIGN_RECORD;
+    if (kind != HF_OWN_RECORD || entry->kind != HF_GC_FILE || size >= sizeof record.name)
         return HF_OK;
     memcpy(record.name, entry->path, size + 1);
     struct record *at = hf_grow(l->at, l->count, sizeof *at);
@@ -231,7 +234,7 @@ enum hf_status hf_record_files_write(const struct hf_record_job *job, struct hf_
     struct listing l = {.job = job};
     enum hf_status status = list(&l, err);
 
-    *out = (struct hf_record_outcome){.is_missing = false};
+    *out = (struct hf_record_outcome){.has_other_store = l.has_other_store};
     if (status == HF_OK)
         status = renew(&l, out, err);
     hf_free(l.at);

@@ -32,6 +32,7 @@ struct hf_record_outcome {
     char name[HF_RECORD_NAME_SIZE];
     /* After a failure: the record is known to be missing. */
     bool is_missing;
+    bool has_other_store;
 };
 
 /* Writes nothing if the job has a record of this store with its restore path. */
