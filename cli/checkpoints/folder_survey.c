@@ -185,15 +185,15 @@ int hf_cli_survey_end(const struct hf_survey *survey)
         hf_cli_warn("not checked: whether the suspended jobs have ended: %s",
                     survey->unread_results.text);
     if (survey->unexplained[0] != '\0')
-        hf_cli_warn("jobs are kept because " HF_SURVEY_UNEXPLAINED, survey->unexplained);
+        hf_cli_warn("jobs are kept because %s", survey->unexplained);
     warn_of_waiting_job(survey);
     if (survey->has_gap_files)
         hf_cli_warn(
             "HA files show jobs that the daemon's store may lack, as after a restore. Submit "
             "those jobs or copy their snapshots before you remove any HA files. Then run `holdfast "
-            "gc run --ha-folder DIR --holdfast --sole` 30 days after the daemon's start, or at "
-            "once "
-            "with --ended-cluster ID for a cluster that has ended");
+            "gc run --ha-folder DIR --holdfast --ended-cluster ID` for a cluster that has ended. "
+            "If no other HA service uses DIR, `holdfast gc run --ha-folder DIR --holdfast --sole` "
+            "covers all clusters, from 30 days after the daemon's start");
     if (survey->skipped == 0)
         return 0;
     if (survey->skipped == 1)

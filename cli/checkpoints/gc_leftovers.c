@@ -299,6 +299,14 @@ static enum hf_status read_sources(struct finding *f, struct hf_storage_dir_sett
     f->dir = hf_storage_dir_new(settings);
     enum hf_status status = f->dir != NULL ? take_roots(f, &roots, err) : HF_NO_MEMORY;
     hf_roots_release(&roots);
+    for (size_t i = 0; i < HF_COUNT_OF(settings->stores.at); i++) {
+        if (status == HF_OK && settings->ended_store != NULL &&
+            strcmp(settings->ended_store, settings->stores.at[i]) == 0)
+            status = hf_error_set(err, HF_CONFLICT,
+                                  "--ended-store: a named daemon uses the store %s. Pass the ID of "
+                                  "the store that is out of use",
+                                  settings->ended_store);
+    }
     if (status == HF_OK && settings->looked && hf_cli_daemon_is_source(f->cli))
         status = take_registrations(f, err);
     if (status == HF_OK && hf_ha_sources_given(f->cli) &&
@@ -379,14 +387,22 @@ static enum hf_status take_settings(struct hf_cli *cli, struct hf_storage_dir_se
         .min_age_ms = hf_gc_min_age(cli, 24ull * HOUR),
         .looked = cli->opt.holdfast || hf_ha_sources_given(cli),
         .sole = cli->opt.sole,
+        .ended_store = cli->opt.ended_store,
     };
+    if (s->ended_store != NULL &&
+        !hf_hex_is(HF_BYTES_OF_STRING(s->ended_store), HF_STORE_ID_DIGITS))
+        return hf_error_set(
+            err, HF_INVALID,
+            "--ended-store: a store ID has 32 lowercase hexadecimal digits, as in the name of a "
+            "submission record. `holdfast gc plan --ha-folder DIR --holdfast` shows the IDs");
     if (cli->opt.job_folder != NULL || cli->arg_count > 0)
         return hf_error_set(
             err, HF_INVALID,
             "--ha-folder covers all clusters in the directory; omit CLUSTER, JOB and --job-folder");
     /* `prune --no-ha` deletes no HA files, and its retention decides whether they refute the option. */
     if (!s->looked && !cli->opt.no_ha &&
-        (cli->command->changes || s->sole || cli->opt.ended_cluster != NULL))
+        (cli->command->changes || s->sole || cli->opt.ended_cluster != NULL ||
+         s->ended_store != NULL))
         return hf_error_set(err, HF_INVALID,
                             "only HA metadata shows which files in --ha-folder are needed. Name "
                             "each HA service that uses the directory: --holdfast, --kubernetes -A "

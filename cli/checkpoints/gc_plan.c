@@ -278,6 +278,46 @@ void hf_gc_cli_plan_init(struct hf_gc_cli_plan *p, struct hf_cli *cli, struct hf
     };
 }
 
+static void warn_of_leftovers(const struct hf_gc_cli_plan *p)
+{
+    const uint64_t *count = p->plan.count;
+    const char *ended_store = p->cli->opt.ended_store;
+    const bool has_declaration = p->cli->opt.sole || p->cli->opt.ended_cluster != NULL;
+    const struct hf_other_store *store;
+
+    for (size_t i = 0; (store = hf_storage_dir_other_store(p->plan.leftovers, i)) != NULL; i++)
+        hf_cli_warn("HA files are kept: cluster %s " HF_OTHER_STORE_ADVICE
+                    ", which applies to all clusters there",
+                    store->cluster, store->id, store->id);
+    if (count[HF_GC_HA_OTHER_JOB] > 0 && hf_storage_dir_has_other_job(p->plan.leftovers))
+        hf_cli_warn("%" PRIu64
+                    " file(s) are kept because their directory has the job graph of a job that no "
+                    "named HA service lists. Name that job's service. If its HA metadata was "
+                    "deleted, and no other HA service uses the directory, pass --sole",
+                    count[HF_GC_HA_OTHER_JOB]);
+    if (ended_store != NULL && count[HF_GC_HA_ENDED_STORE] == 0 && count[HF_GC_HA_GAP] == 0)
+        hf_cli_warn(
+            "the directory has no submission record of the store %s. If its path has a space, "
+            "Flink keeps the JARs and records below the percent-encoded path",
+            ended_store);
+    if (count[HF_GC_HA_GAP] > 0 && (has_declaration || ended_store != NULL))
+        hf_cli_warn(
+            "%" PRIu64
+            " file(s) are kept because they may belong to jobs that the daemon's store lacks, as "
+            "after a restore. For a cluster that has ended, add --ended-cluster ID",
+            count[HF_GC_HA_GAP]);
+    if (count[HF_GC_HA_YOUNG] > 0 && has_declaration)
+        hf_cli_warn("%" PRIu64 " file(s) are kept because they are younger than --min-age",
+                    count[HF_GC_HA_YOUNG]);
+    if (count[HF_GC_HA_LATER] > 0)
+        hf_cli_warn("%" PRIu64
+                    " file(s) are kept because they are newer than the last activity of "
+                    "their cluster, which may have moved to another daemon. If it has not, and no "
+                    "other HA service uses the directory, "
+                    "run `holdfast gc run --ha-folder DIR` with your HA sources and --sole",
+                    count[HF_GC_HA_LATER]);
+}
+
 void hf_gc_cli_plan_summary(struct hf_gc_cli_plan *p)
 {
     if (p->show && p->cli->output == HF_CLI_JSON)
@@ -286,23 +326,8 @@ void hf_gc_cli_plan_summary(struct hf_gc_cli_plan *p)
         show_summary(p);
     if (!p->show || p->cli->output == HF_CLI_JSON || p->cli->output == HF_CLI_NAME)
         hf_gc_warn_of_extent(hf_gc_evidence_extent(&p->evidence));
-    if (p->plan.count[HF_GC_HA_OTHER_JOB] > 0)
-        hf_cli_warn("%" PRIu64
-                    " file(s) are kept because their directory has the job graph or submission "
-                    "record of a job that no "
-                    "named HA service lists. Name that job's service, or pass --sole if its "
-                    "HA metadata was deleted",
-                    p->plan.count[HF_GC_HA_OTHER_JOB]);
-    if (p->plan.count[HF_GC_HA_YOUNG] > 0 &&
-        (p->cli->opt.sole || p->cli->opt.ended_cluster != NULL))
-        hf_cli_warn("%" PRIu64 " file(s) are kept because they are younger than --min-age",
-                    p->plan.count[HF_GC_HA_YOUNG]);
-    if (p->plan.count[HF_GC_HA_LATER] > 0)
-        hf_cli_warn("%" PRIu64
-                    " file(s) are kept because they are newer than the last activity of "
-                    "their cluster, which may have moved to another daemon. If it has not, "
-                    "run `holdfast gc run --ha-folder DIR` with your HA sources and --sole",
-                    p->plan.count[HF_GC_HA_LATER]);
+    if (p->plan.leftovers != NULL)
+        warn_of_leftovers(p);
     if (p->plan.count[HF_GC_MAYBE_CLAIMED] > 0)
         hf_cli_warn("%" PRIu64 " file(s) are kept: " HF_CLAIM_NOTE,
                     p->plan.count[HF_GC_MAYBE_CLAIMED]);

@@ -13,7 +13,7 @@
     HF_CLI_DAEMON HF_CLI_HA_SOURCE HF_GC_RETENTION_OPTIONS                                   \
         "holdfast namespace all-namespaces config job-folder folder changelog-folder "       \
         "also storage unrelated unclaimed min-age older-than ended unlisted ha-folder sole " \
-        "ended-cluster "
+        "ended-cluster ended-store "
 /* clang-format off */
 #define HF_GC_PLAN_RULES \
     HF_CLI_HA_SOURCE_RULES, \
@@ -29,6 +29,7 @@
     {"unlisted", .excludes = "ha-folder"}, \
     {"sole", .needs = "ha-folder"}, \
     {"ended-cluster", .needs = "ha-folder"}, \
+    {"ended-store", .needs = "ha-folder"}, \
     {"min-age", .help = "keep files that are younger than this (default: 1h if the job's state is known, otherwise 24h)"}, \
     {"older-than", .help = "for all jobs below --folder, also delete the checkpoints of ended jobs that have not written for this long; otherwise the same as --min-age"}
 /* clang-format on */

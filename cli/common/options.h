@@ -75,6 +75,8 @@ enum hf_cli_option_class {
       "the high-availability.storageDir directory, to scan for files that clusters left behind") \
     X(ended_cluster, "ended-cluster", 0, TARGET, OWN, "CLUSTER", \
       "a cluster in --ha-folder that will never start again") \
+    X(ended_store, "ended-store", 0, TARGET, OWN, "ID", \
+      "a metadata store that is lost or out of use, whose submission records in --ha-folder are deleted") \
     X(holdfast, "holdfast", 0, FLAG, OWN, NULL, "read HA metadata from the Holdfast daemon") \
     X(sole, "sole", 0, FLAG, OWN, NULL, "no other HA service references files in --ha-folder") \
     X(changelog_folder, "changelog-folder", 0, LIST, OWN, "DIR", \

@@ -1,6 +1,7 @@
 #include "gc/formats/submission_record.h"
 
 #include "base/mutant.h"
+#include "base/text.h"
 
 #include <string.h>
 
@@ -18,4 +19,14 @@ enum hf_submission_record hf_submission_record_of(struct hf_bytes name,
                    hf_bytes_equal(store, HF_BYTES_OF_STRING(stores->at[1]))
                ? HF_OWN_RECORD
                : HF_FOREIGN_RECORD;
+}
+
+void hf_submission_record_store(struct hf_bytes name, char out[HF_STORE_ID_DIGITS + 1])
+{
+    const uint8_t *id = name.data + strlen(HF_SUBMISSION_RECORD_PREFIX);
+
+    /* The ID appears in messages and in suggested commands. */
+    for (size_t i = 0; i < HF_STORE_ID_DIGITS; i++)
+        out[i] = hf_hex_is((struct hf_bytes){id + i, 1}, 1) ? (char)id[i] : '_';
+    out[HF_STORE_ID_DIGITS] = '\0';
 }

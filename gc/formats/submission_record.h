@@ -23,5 +23,13 @@ enum hf_submission_record {
 
 enum hf_submission_record hf_submission_record_of(struct hf_bytes name,
                                                   const struct hf_store_ids *stores);
+/* Writes the store ID in the name of a record. */
+void hf_submission_record_store(struct hf_bytes name, char out[HF_STORE_ID_DIGITS + 1]);
+
+/* Follows the name of a cluster or a job. Both arguments are the store's ID. */
+#define HF_OTHER_STORE_ADVICE                                                                      \
+    "has a submission record of the metadata store %.32s, which was not read. Name the daemon of " \
+    "that store. If the store is lost or out of use, run `holdfast gc run --ha-folder DIR "        \
+    "--holdfast --ended-store %.32s`"
 
 #endif

@@ -101,6 +101,7 @@ enum hf_gc_verdict { HF_GC_KEEP, HF_GC_DELETE, HF_GC_UNCERTAIN };
     X(HA_NO_JOB, UNCERTAIN, "belongs to no job, but its cluster may be running")                   \
     X(HA_LEFT, DELETE, "not referenced by HA metadata")                                            \
     X(HA_ENDED, DELETE, "its cluster has ended, and no HA metadata references it")                 \
+    X(HA_ENDED_STORE, DELETE, "the submission record of a metadata store that is out of use")      \
     X(HA_SUPERSEDED, DELETE, "a job result of an earlier deployment")                              \
     X(NO_TIME, UNCERTAIN, "its age is unknown")                                                    \
     X(NO_CHECKPOINT, UNCERTAIN,                                                                    \

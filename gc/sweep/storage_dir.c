@@ -50,6 +50,9 @@ struct hf_storage_dir {
     struct hf_gc_refs with_other_job;
     /* Clusters whose directory has the submission record of a store that was not read. */
     struct hf_gc_refs with_other_store;
+    struct hf_other_store other_stores[8];
+    /* With settings.ended_store: the stray_key of each job that has the record of a store that was read. */
+    struct hf_gc_refs recorded;
     /* Metadata of an unknown cluster was not understood: it may name any file. */
     bool all_unreadable;
 };
@@ -100,6 +103,7 @@ struct hf_storage_dir *hf_storage_dir_new(const struct hf_storage_dir_settings *
     hf_gc_refs_init(&dir->imported, HF_STORAGE_DIR_CLUSTERS_MAX);
     hf_gc_refs_init(&dir->with_other_job, HF_STORAGE_DIR_CLUSTERS_MAX);
     hf_gc_refs_init(&dir->with_other_store, HF_STORAGE_DIR_CLUSTERS_MAX);
+    hf_gc_refs_init(&dir->recorded, HF_STORAGE_DIR_NAMES_MAX);
     return dir;
 }
 
@@ -121,6 +125,7 @@ void hf_storage_dir_free(struct hf_storage_dir *dir)
     hf_gc_refs_release(&dir->imported);
     hf_gc_refs_release(&dir->with_other_job);
     hf_gc_refs_release(&dir->with_other_store);
+    hf_gc_refs_release(&dir->recorded);
     hf_free(dir);
 }
 
@@ -343,6 +348,16 @@ static enum hf_submission_record record_of(const struct hf_storage_dir *dir,
                                     : HF_NO_RECORD;
 }
 
+static bool is_of_ended_store(const struct hf_storage_dir *dir, const struct place *place)
+{
+    char store[HF_STORE_ID_DIGITS + 1];
+
+    if (dir->settings.ended_store == NULL || record_of(dir, place) != HF_FOREIGN_RECORD)
+        return false;
+    hf_submission_record_store(place->name, store);
+    return strcmp(store, dir->settings.ended_store) == 0;
+}
+
 /* A cluster-id on ZooKeeper may itself end with a UUID. */
 static struct place place_find(const struct hf_storage_dir *dir, const struct hf_gc_file *file)
 {
@@ -456,13 +471,23 @@ enum hf_status hf_storage_dir_show_time(struct hf_storage_dir *dir, const struct
 }
 
 /* Flink percent-encodes the cluster ID in the path of the JARs, but not in that of the checkpoint objects. */
-static enum hf_status note_other_store(struct hf_storage_dir *dir, struct hf_bytes cluster)
+static enum hf_status note_other_store(struct hf_storage_dir *dir, const struct place *place)
 {
+    const struct hf_bytes cluster = place->cluster;
+    struct hf_other_store store;
     hf_auto_free char *plain = hf_strndup(cluster.data, cluster.size);
 
     if (plain == NULL)
         return HF_NO_MEMORY;
     hf_percent_decode(plain, "/");
+    hf_submission_record_store(place->name, store.id);
+    hf_text_show(plain, store.cluster, sizeof store.cluster);
+    for (size_t i = 0; i < HF_COUNT_OF(dir->other_stores); i++) {
+        if (dir->other_stores[i].id[0] == '\0')
+            dir->other_stores[i] = store;
+        if (strcmp(dir->other_stores[i].id, store.id) == 0)
+            break;
+    }
     const enum hf_status status = hf_gc_refs_add(&dir->with_other_store, cluster);
     return status == HF_OK ? hf_gc_refs_add(&dir->with_other_store, HF_BYTES_OF_STRING(plain))
                            : status;
@@ -475,7 +500,12 @@ enum hf_status hf_storage_dir_show(struct hf_storage_dir *dir, const struct hf_g
     if (place.form == FORM_RESULT)
         return hf_job_results_note(&dir->results, place.deployment, file->modified_ms);
     if (record_of(dir, &place) == HF_FOREIGN_RECORD)
-        return note_other_store(dir, place.cluster);
+        return is_of_ended_store(dir, &place) ? HF_OK : note_other_store(dir, &place);
+    if (dir->settings.ended_store != NULL && place.id.size > 0 &&
+        record_of(dir, &place) == HF_OWN_RECORD) {
+        const struct hf_gc_ref key = stray_key(place.cluster, place.id);
+        return hf_gc_refs_add(&dir->recorded, (struct hf_bytes){(const uint8_t *)&key, sizeof key});
+    }
     if (!is_named(dir, &place))
         return HF_OK;
     if (place.is_imported && !HF_MUTANT(leftovers_trust_imported_objects))
@@ -500,6 +530,19 @@ enum hf_status hf_storage_dir_import(struct hf_storage_dir *dir, const struct hf
 enum hf_status hf_storage_dir_other_job(struct hf_storage_dir *dir, const struct hf_gc_file *file)
 {
     return hf_gc_refs_add(&dir->with_other_job, place_parse(file).cluster);
+}
+
+bool hf_storage_dir_has_other_job(const struct hf_storage_dir *dir)
+{
+    return dir->with_other_job.count > 0;
+}
+
+const struct hf_other_store *hf_storage_dir_other_store(const struct hf_storage_dir *dir,
+                                                        size_t index)
+{
+    return index < HF_COUNT_OF(dir->other_stores) && dir->other_stores[index].id[0] != '\0'
+               ? &dir->other_stores[index]
+               : NULL;
 }
 
 enum hf_status hf_storage_dir_check(const struct hf_storage_dir *dir, struct hf_error *err)
@@ -629,6 +672,32 @@ static bool may_be_of_later_service(const struct hf_storage_dir *dir, const stru
            !HF_MUTANT(leftovers_ignore_later_services);
 }
 
+static bool is_kept_for_gap(const struct hf_storage_dir *dir, const struct place *place,
+                            uint64_t modified_ms)
+{
+    const struct hf_storage_dir_settings *s = &dir->settings;
+    const uint64_t start_ms = hf_store_gaps_age_start(&s->gaps, modified_ms, s->now_ms);
+
+    return start_ms != modified_ms && !is_ended(dir, place->cluster) &&
+           !(s->sole && s->now_ms >= start_ms + HF_STORAGE_DIR_SOLE_GAP_MS);
+}
+
+/* A record from a gap may be the only trace of a job that the backup has lacked. */
+static enum hf_gc_reason judge_ended_record(const struct hf_storage_dir *dir,
+                                            const struct place *place, uint64_t modified_ms)
+{
+    const struct hf_gc_ref key =
+        place->id.size > 0 ? stray_key(place->cluster, place->id) : (struct hf_gc_ref){0};
+
+    if (!dir->settings.looked)
+        return HF_GC_HA_NOT_READ;
+    return is_kept_for_gap(dir, place, modified_ms) && !HF_MUTANT(ended_store_ignores_gaps) &&
+                   !hf_gc_refs_has(&dir->recorded,
+                                   (struct hf_bytes){(const uint8_t *)&key, sizeof key})
+               ? HF_GC_HA_GAP
+               : HF_GC_HA_ENDED_STORE;
+}
+
 enum hf_gc_reason hf_storage_dir_judge(const struct hf_storage_dir *dir,
                                        const struct hf_gc_file *file)
 {
@@ -637,6 +706,8 @@ enum hf_gc_reason hf_storage_dir_judge(const struct hf_storage_dir *dir,
 
     if (place.form == FORM_FOREIGN)
         return HF_GC_FOREIGN;
+    if (is_of_ended_store(dir, &place))
+        return judge_ended_record(dir, &place, file->modified_ms);
     /* A cluster in failsafe mode references the whole directory. */
     if (is_named(dir, &place) ||
         (place.form == FORM_OBJECT && hf_gc_refs_has(&dir->names, place.objects)))
@@ -657,17 +728,15 @@ enum hf_gc_reason hf_storage_dir_judge(const struct hf_storage_dir *dir,
         return judge_folder(dir, &place, sure, file->modified_ms);
     if (hf_gc_reason_verdict(sure) != HF_GC_DELETE)
         return sure;
-    if ((place.form == FORM_BLOB || place.form == FORM_OBJECT) && !s->sole &&
-        sure != HF_GC_HA_ENDED && hf_gc_refs_has(&dir->with_other_store, place.cluster))
+    if ((place.form == FORM_BLOB || place.form == FORM_OBJECT || sure == HF_GC_HA_ENDED) &&
+        hf_gc_refs_has(&dir->with_other_store, place.cluster) &&
+        !(s->sole && HF_MUTANT(sole_overrides_records)))
         return HF_GC_HA_OTHER_JOB;
     if (file->modified_ms == 0)
         return HF_GC_NO_TIME;
-    const uint64_t start_ms = hf_store_gaps_age_start(&s->gaps, file->modified_ms, s->now_ms);
-    const bool is_from_gap = start_ms != file->modified_ms;
-    if (is_from_gap && !is_ended(dir, place.cluster) &&
-        !(s->sole && s->now_ms >= start_ms + HF_STORAGE_DIR_SOLE_GAP_MS))
+    if (is_kept_for_gap(dir, &place, file->modified_ms))
         return HF_GC_HA_GAP;
-    if (!is_old(s, start_ms))
+    if (!is_old(s, hf_store_gaps_age_start(&s->gaps, file->modified_ms, s->now_ms)))
         return HF_GC_HA_YOUNG;
     if (may_be_of_later_service(dir, &place, file->modified_ms))
         return HF_GC_HA_LATER;

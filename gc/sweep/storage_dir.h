@@ -51,8 +51,10 @@ struct hf_storage_dir_settings {
     /* The age of a file from one of these periods counts from its end. Such a file keeps the snapshots that its
      * job may need, also in other runs and in mirrors, so it is deleted only with `ended` or `sole`. */
     struct hf_store_gaps gaps;
-    /* A submission record of any other store keeps the JARs and checkpoint objects of its cluster. */
+    /* A submission record of any other store keeps the JARs and checkpoint objects of its cluster, also with `sole` or `ended`. */
     struct hf_store_ids stores;
+    /* The ID of a store that is out of use, whose records are deleted (`--ended-store`), or NULL; borrowed. */
+    const char *ended_store;
     /* HA metadata was read at all. False keeps every file. */
     bool looked;
     /* Some HA metadata could not be read, such as that of another namespace, which may have
@@ -149,6 +151,16 @@ bool hf_storage_dir_is_old_graph(const struct hf_storage_dir *dir, const struct 
  * metadata was either deleted by hand, or is on a service that was not read. */
 HF_MUST_USE enum hf_status hf_storage_dir_other_job(struct hf_storage_dir *dir,
                                                     const struct hf_gc_file *file);
+
+/* The first few stores that were not read and have a record, each with one of its clusters. NULL: `index` is past them. */
+struct hf_other_store {
+    char id[HF_STORE_ID_DIGITS + 1];
+    char cluster[64];
+};
+const struct hf_other_store *hf_storage_dir_other_store(const struct hf_storage_dir *dir,
+                                                        size_t index);
+/* Whether hf_storage_dir_other_job was called. */
+bool hf_storage_dir_has_other_job(const struct hf_storage_dir *dir);
 
 /* Whether a file may go. Call after every file was shown. Answers one of the HA_…
  * reasons of gc/sweep/plan.h, or FOREIGN, NO_TIME, FOLDER or EMPTY. */

@@ -197,11 +197,11 @@ enum hf_status hf_recheck_file(struct hf_recheck *r, const char *path, struct hf
         const bool may_be_needed =
             out->kind == HF_NOT_NEEDED && r->is_for_trash && hf_gc_is_metadata(path);
         if (may_be_needed && hf_stored_roots_holder(r->stored, path) != NULL)
-            *out = (struct hf_need){HF_NEED_UNKNOWN, &unread_daemon,
-                                    "its job has the submission record of a daemon that was not "
-                                    "read. Name that daemon, or "
-                                    "remove the record with `holdfast gc run --ha-folder DIR "
-                                    "--holdfast --ended-cluster ID`"};
+            *out = (struct hf_need){
+                HF_NEED_UNKNOWN, &unread_daemon,
+                "its job has the submission record of a daemon that was not "
+                "read. Name that daemon. If its store is out of use, remove the record with "
+                "`holdfast gc run --ha-folder DIR --holdfast --ended-store ID`"};
         else if (may_be_needed && unread != NULL)
             *out = (struct hf_need){HF_NEED_UNKNOWN, &unknown_job, unread};
     }

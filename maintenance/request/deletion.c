@@ -100,7 +100,7 @@ static enum hf_status check_unexplained(const struct hf_deletion_request *reques
     if (cluster == NULL)
         return hf_error_set(err, HF_UNAVAILABLE, "%.450s. If the job has ended, use --ended",
                             unread);
-    if (is_listed)
+    if (is_listed || hf_stored_roots_other_store(evidence->stored, cluster) != NULL)
         return hf_error_set(
             err, HF_CONFLICT,
             "cluster %.60s has HA files that point to this checkpoint, and that no "
@@ -205,6 +205,10 @@ enum hf_status hf_deletion_prepare(const struct hf_deletion_request *request,
         status = check_failsafe(request, &evidence->roots, err);
     if (status == HF_OK)
         status = check_borrowers(request, evidence, err);
+    /* The refusal for the newest checkpoint suggests --ended, which would be wrong advice here. */
+    if (status == HF_OK && evidence->stored != NULL &&
+        hf_stored_roots_has_other_stores(evidence->stored))
+        status = check_unexplained(request, evidence, err);
     if (status == HF_OK && is_newest)
         status = check_newest(request, written_ms, err);
     if (status == HF_OK)

@@ -483,7 +483,8 @@ static uint64_t plan_ha_directory(struct hf_retirement *r, const char *job, cons
     if (l.other_ms != 0 && l.other_ms >= l.own_ms)
         keep_job(r, job,
                  "the job has a newer checkpoint object than the cluster has recorded, so it may "
-                 "have moved to another daemon. If it has not, remove the object with `holdfast gc "
+                 "have moved to another daemon. If it has not, and no other HA service uses the "
+                 "storageDir, remove the object with `holdfast gc "
                  "run --ha-folder DIR --holdfast --sole`");
     if (run_ms != 0 && !r->is_unclaimed && has_later_jar(r, spelled, jars, run_ms))
         keep_job(r, job,
@@ -567,6 +568,7 @@ static enum hf_status on_blob(void *arg, const struct hf_gc_entry *entry)
     struct hf_retirement *r = l->retirement;
     const struct hf_bytes name = HF_BYTES_OF_STRING(hf_location_name(entry->path));
     char job[HF_GC_JOB_SIZE + 1];
+    char store[HF_STORE_ID_DIGITS + 1];
     char home[151];
 
     if (hf_submission_record_of(name, &r->stores) != HF_FOREIGN_RECORD)
@@ -574,14 +576,12 @@ static enum hf_status on_blob(void *arg, const struct hf_gc_entry *entry)
     snprintf(job, sizeof job, "%s", strncmp(entry->path, "job_", 4) == 0 ? entry->path + 4 : "");
     if (!hf_shell_word(l->home, home, sizeof home))
         snprintf(home, sizeof home, "DIR");
+    hf_submission_record_store(name, store);
     snprintf(l->why, sizeof l->why,
-             "another metadata store has the job, or had it before a restore. Name its daemon. If "
-             "the job has "
-             "ended there, or that store is lost, undo this deletion, run `holdfast gc run "
-             "--ha-folder %s --holdfast "
-             "--ended-cluster %.60s --min-age 1m`, "
-             "and repeat the deletion with --unclaimed",
-             home, hf_location_name(r->cluster));
+             "the metadata store %s has the job too. If that store is lost or out of use, undo "
+             "this deletion, run `holdfast gc run --ha-folder %s --holdfast --ended-store %s`, and "
+             "repeat the deletion with --unclaimed",
+             store, home, store);
     keep_job(r, job, l->why);
     return HF_OK;
 }

@@ -153,6 +153,18 @@ static enum hf_status keep_job(struct hf_stored_roots *stored, const char *job,
                : HF_NO_MEMORY;
 }
 
+/* False: no memory. */
+static bool note_store(struct hf_stored_roots *stored, const struct hf_ha_path *ha)
+{
+    char shown[4 * HF_HA_NAME_SIZE];
+    char store[HF_STORE_ID_DIGITS + 1];
+
+    hf_submission_record_store(HF_BYTES_OF_STRING(ha->name), store);
+    return json_object_set_new_nocheck(stored->other_stores,
+                                       hf_text_show(ha->cluster, shown, sizeof shown),
+                                       json_string(store)) == 0;
+}
+
 /* A survey keeps the whole directory of a job. Any other checkpoint is kept by its path. */
 static enum hf_status keep_snapshot(struct hf_stored_roots *stored, const char *directory,
                                     const char *cluster)
@@ -369,7 +381,8 @@ static enum hf_status read_file(struct hf_stored_roots *stored, const char *uri,
         return HF_NO_MEMORY;
     if (!hf_ha_path_is_unexplained(stored, &ha))
         return HF_OK;
-    stored->has_foreign_records |= ha.record == HF_FOREIGN_RECORD;
+    if (ha.record == HF_FOREIGN_RECORD && !note_store(stored, &ha))
+        return HF_NO_MEMORY;
     /* No cleanup removes the JARs of a listed job, so they must not keep it for ever. */
     if (ha.kind == HF_HA_PATH_JARS && hf_ha_path_is_of_listed_job(stored, &ha))
         return note_start(stored, &ha, uri, "") ? HF_OK : HF_NO_MEMORY;

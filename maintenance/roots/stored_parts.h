@@ -48,7 +48,8 @@ struct hf_stored_roots {
     /* {job ID: time of its newest JAR} of the unexplained JARs from a gap. */
     json_t *submitted;
     bool has_gap_files;
-    bool has_foreign_records;
+    /* {cluster ID: store ID} of the unexplained records of other stores. */
+    json_t *other_stores;
     /* The kinds of unexplained HA files that each job has (stored_starts.c). */
     json_t *starts;
     /* The cluster, by the URI of each checkpoint that an unexplained file points to. */

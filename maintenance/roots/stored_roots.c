@@ -43,6 +43,7 @@ struct hf_stored_roots *hf_stored_roots_new(const struct hf_stored_options *opti
     stored->pointed = json_object();
     stored->recorded = json_object();
     stored->rivals = json_object();
+    stored->other_stores = json_object();
     stored->with_objects = json_object();
     stored->borrowed = json_object();
     stored->restored = json_object();
@@ -55,7 +56,7 @@ struct hf_stored_roots *hf_stored_roots_new(const struct hf_stored_options *opti
         stored->recorded != NULL && stored->with_objects != NULL && stored->borrowed != NULL &&
         stored->restored != NULL && stored->retained != NULL && stored->retainers != NULL &&
         stored->corrupt != NULL && stored->submitted != NULL && stored->starts != NULL &&
-        stored->ends != NULL && stored->rivals != NULL)
+        stored->ends != NULL && stored->rivals != NULL && stored->other_stores != NULL)
         return stored;
     hf_stored_roots_free(stored);
     return NULL;
@@ -94,7 +95,7 @@ void hf_stored_roots_forget(struct hf_stored_roots *stored)
     json_object_clear(stored->corrupt);
     stored->extent = (struct hf_stored_extent){.further = 0};
     stored->unread = (struct hf_error){0};
-    stored->has_foreign_records = false;
+    json_object_clear(stored->other_stores);
 }
 
 void hf_stored_roots_free(struct hf_stored_roots *stored)
@@ -116,6 +117,7 @@ void hf_stored_roots_free(struct hf_stored_roots *stored)
     json_decref(stored->pointed);
     json_decref(stored->recorded);
     json_decref(stored->rivals);
+    json_decref(stored->other_stores);
     json_decref(stored->with_objects);
     json_decref(stored->borrowed);
     json_decref(stored->restored);

@@ -214,6 +214,9 @@ HF_MUST_USE enum hf_status hf_stored_check_snapshot(uint64_t written_ms, uint64_
 HF_MUST_USE enum hf_status hf_stored_roots_check_snapshot(const struct hf_stored_roots *stored,
                                                           uint64_t written_ms,
                                                           struct hf_error *err);
+/* The ID of a store that was not read and has a submission record in that cluster. NULL: none. */
+const char *hf_stored_roots_other_store(const struct hf_stored_roots *stored, const char *cluster);
+bool hf_stored_roots_has_other_stores(const struct hf_stored_roots *stored);
 /* Writes how to remove the unexplained HA files of a cluster, and returns `out`. */
 const char *hf_stored_roots_advice(const struct hf_stored_roots *stored, const char *cluster,
                                    char out[HF_ERROR_TEXT_MAX]);

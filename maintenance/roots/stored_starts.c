@@ -210,17 +210,34 @@ enum hf_status hf_stored_roots_check_snapshot(const struct hf_stored_roots *stor
                                     &waiting, err);
 }
 
+const char *hf_stored_roots_other_store(const struct hf_stored_roots *stored, const char *cluster)
+{
+    return json_string_value(json_object_get(stored->other_stores, cluster));
+}
+
+bool hf_stored_roots_has_other_stores(const struct hf_stored_roots *stored)
+{
+    return json_object_size(stored->other_stores) > 0;
+}
+
 const char *hf_stored_roots_advice(const struct hf_stored_roots *stored, const char *cluster,
                                    char out[HF_ERROR_TEXT_MAX])
 {
-    snprintf(out, HF_ERROR_TEXT_MAX,
-             "If the job ended a day ago and has not moved, run `holdfast gc run --ha-folder DIR "
-             "--ended-cluster "
-             "%.60s --holdfast` "
-             "(or other HA sources and --apply). If the cluster runs, %s",
-             cluster,
-             stored->has_gap_files ? "use --sole instead, 30 days after the outage or restore"
-             : stored->has_foreign_records ? "use --sole instead"
-                                           : "omit --ended-cluster");
+    const char *store = hf_stored_roots_other_store(stored, cluster);
+
+    if (store != NULL)
+        snprintf(out, HF_ERROR_TEXT_MAX,
+                 "The files are of the metadata store %.32s. If that store is lost or out of use, "
+                 "run `holdfast gc run --ha-folder DIR --holdfast --ended-store %.32s`",
+                 store, store);
+    else
+        snprintf(out, HF_ERROR_TEXT_MAX,
+                 "If the cluster ended a day ago and has not moved, run `holdfast gc run "
+                 "--ha-folder DIR --ended-cluster %.60s --holdfast` (or other HA sources and "
+                 "--apply). If it runs, %s",
+                 cluster,
+                 stored->has_gap_files ? "and no other service uses DIR, use --sole instead, 30 "
+                                         "days after the outage or restore"
+                                       : "omit --ended-cluster");
     return out;
 }

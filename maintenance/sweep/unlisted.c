@@ -21,19 +21,13 @@ static enum hf_status check_unexplained(const struct discarding *d, uint64_t id,
 
     if (status != HF_OK)
         return status;
-    if (pointers.cluster != NULL)
+    const char *cluster = pointers.cluster != NULL ? pointers.cluster : pointers.rival;
+    if (cluster != NULL)
         return hf_error_set(
             err, HF_CONFLICT,
             "cluster %.100s has HA files that point to %.250s, and that no named HA "
             "service explains. Name its service, or omit --unlisted",
-            pointers.cluster, uri);
-    if (pointers.rival != NULL)
-        return hf_error_set(
-            err, HF_CONFLICT,
-            "another daemon has this job too, and may retain %.250s. Name that daemon. If it "
-            "is out of use, remove its submission record with `holdfast gc run --ha-folder DIR "
-            "--holdfast --sole`",
-            uri);
+            cluster, uri);
     return pointers.unread == NULL ? HF_OK
                                    : hf_error_set(err, HF_UNAVAILABLE, "%s", pointers.unread);
 }

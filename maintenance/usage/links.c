@@ -136,11 +136,16 @@ static enum hf_status keep_unexplained(struct hf_surveying *s, struct hf_error *
         }
         if (cluster == NULL || d->state != HF_SURVEY_ENDED)
             continue;
-        snprintf(note, sizeof note, HF_SURVEY_UNEXPLAINED, cluster);
+        const char *store = hf_stored_roots_other_store(stored, cluster);
+        if (store != NULL)
+            snprintf(note, sizeof note, "cluster %.200s " HF_OTHER_STORE_ADVICE, cluster, store,
+                     store);
+        else
+            snprintf(note, sizeof note, HF_SURVEY_UNEXPLAINED, cluster);
         d->state = HF_SURVEY_UNKNOWN;
         d->cluster = hf_text_or(hf_surveying_text(s, cluster), "");
         d->note = hf_text_or(hf_surveying_text(s, note), "");
-        s->is.unexplained = hf_text_or(s->is.unexplained, d->cluster);
+        s->is.unexplained = hf_text_or(s->is.unexplained, d->note);
     }
     return status;
 }

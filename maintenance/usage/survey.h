@@ -194,7 +194,7 @@ struct hf_survey {
     char not_checked[HF_ERROR_TEXT_MAX];
     /* As in the roots. */
     struct hf_services services;
-    /* The first cluster whose HA files have kept a job from counting as ended; "": none. */
+    /* The note of the first job that HA files have kept from counting as ended; "": none. */
     const char *unexplained;
     /* When the last job was submitted that only its JARs from a gap show (gc/store_gaps.h), and that has no
      * checkpoint since, or else the last moment of a restored store's gap. Any earlier snapshot may be a restore
@@ -217,7 +217,8 @@ struct hf_survey {
     "cluster %.200s has HA files that no named HA service explains. Name its service. If those "  \
     "jobs "                                                                                       \
     "have ended on every service, run `holdfast gc run --ha-folder DIR --ended-cluster ID` with " \
-    "your HA sources, or with --sole instead if a new cluster has that ID"
+    "your HA sources, or with --sole instead if a new cluster has that ID and no other HA "       \
+    "service uses DIR"
 
 #define HF_SURVEY_OBSERVED_NOTE                                                                \
     "the daemon's history lists its snapshots; it can expire after `holdfast observed forget " \

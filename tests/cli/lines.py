@@ -282,6 +282,7 @@ VALUES = {
     "job-folder": ["{dir}/checkpoints/{stopped_job}"],
     "ha-folder": ["{dir}/other-ha"],
     "ended-cluster": ["legacy", "stopped"],
+    "ended-store": ["5" * 32],
     "changelog-folder": ["{dir}/changelog/{job}"],
     "folder": ["{dir}/changelog"],
     "unrelated": ["team/payments"],

@@ -202,16 +202,28 @@ class DaemonRecords(WithRecords):
         self.assertEqual(self.wait_for_records(), {"listed": False, "working": False, "pending": 0, "failing": 0, "error": None})
         self.assertEqual(self.storage.snapshot(), before)
 
-    def test_a_restored_cluster_is_retired_after_the_records_of_the_lost_store_are_removed(self):
+    def test_an_ended_store_keeps_its_record_of_a_job_that_the_backup_lacks(self):
         jar, checkpoint = self.stopped_job()
-        self.clock.advance(wall=2 * HOUR)
-        self.daemon.record_use()
-        self.restore()
-        self.clock.advance(wall=2 * DAY)
-        self.prepare("gc", "run", "--ha-folder", self.storage.ha_directory, "--holdfast", "--sole", "--yes")
+        self.prepare("backup", f"{self.sandbox.work}/backup")
+        lacking = self.later(lambda: self.record("green", JOB_A, store=self.own_store()))
+        restore = self.prepare("restore", f"{self.sandbox.work}/backup", "--to", f"file://{self.sandbox.work}/restored")
+        self.use_store("restored")
+        self.wait_for_records()
+        suggested = restore.output.splitlines()[-1].split(maxsplit=1)[1]
+        self.prepare(*suggested.replace("DIR", self.storage.ha_directory).split(), "--yes")
         self.assertEqual(self.records(store="*"), self.records())
+        self.assert_exist(lacking)
+        self.prepare("gc", "run", "--ha-folder", self.storage.ha_directory, "--holdfast", "--ended-store", suggested.split()[-1], "--ended-cluster", "green", "--yes")
         self.prepare("clusters", "delete", "blue", "--with-files", "--unclaimed", "--yes")
-        self.assert_deleted(jar, checkpoint + "/_metadata")
+        self.assert_deleted(lacking, jar, checkpoint + "/_metadata")
+
+    def test_a_stopped_job_beside_another_store_gets_its_record_back_within_a_minute(self):
+        self.stopped_job()
+        self.restore()
+        self.wait_for_records()
+        shutil.rmtree(f"{self.storage.ha_directory}/blue/blob/job_{JOB_A}")
+        self.daemon.run_timers(60)
+        self.assertEqual(len(self.records()), 1)
 
     def test_the_restore_path_of_a_waiting_job_on_an_old_plugin_does_not_expire(self):
         for storage, has_jar, is_stopped in (*itertools.product(STORAGES[:2], (True, False), (True, False)), (STORAGES[2], True, False)):

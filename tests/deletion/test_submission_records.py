@@ -149,9 +149,41 @@ class SubmissionRecords(WithRecords):
             self.assertEqual(self.holdfast("gc", "run", "blue", JOB_A, "--unlisted", "--yes").code, 5)
             self.assert_intact(used)
             self.assert_intact(other)
-            self.prepare("gc", "run", "--ha-folder", self.uri(self.storage.ha_directory), "--holdfast", "--sole", "--yes")
+            self.prepare("gc", "run", "--ha-folder", self.uri(self.storage.ha_directory), "--holdfast", "--ended-store", OTHER_STORE, "--yes")
             self.prune()
             self.assert_deleted(record, used + "/_metadata")
+
+    def test_only_its_own_store_id_releases_a_record(self):
+        for storage in ({}, {"in_bucket": True}):
+            self.sandbox.reset({}, **storage)
+            result = f"{self.storage.ha_directory}/job-result-store/blue/{JOB_C}.json"
+            self.storage.write(result, b"{}")
+            third = self.record("green", JOB_A, store="6" * 32), self.jar("green", f"job_{JOB_A}")
+            files = self.record("blue", JOB_B), self.jar("blue", f"job_{JOB_B}"), self.object_file(JOB_B, "ba9876543210-1"), result
+            self.clock.advance(wall=40 * DAY)
+            command = "gc", "run", "--ha-folder", self.uri(self.storage.ha_directory), "--holdfast", "--yes"
+            for options in (), ("--sole",), ("--ended-cluster", "blue"), ("--ended-store", "7" * 32):
+                self.assertIn(f"--ended-store {OTHER_STORE}`", self.prepare(*command, *options).output)
+                self.assert_exist(*files)
+            for store, code in (self.own_store(), 5), ("55", 2):
+                self.assertEqual(self.attempt(*command, "--ended-store", store).code, code)
+            run = self.undo_id(self.prepare(*command, "--ended-store", OTHER_STORE))
+            self.assert_deleted(files[0])
+            self.assert_exist(*files[1:])
+            self.prepare("undo", run, "--ha-folder", self.uri(self.storage.ha_directory), "--yes")
+            self.assert_exist(*files)
+            self.clock.advance(wall=2 * DAY)
+            self.prepare(*command, "--ended-store", OTHER_STORE, "--ended-cluster", "blue")
+            self.assert_deleted(*files)
+            self.assert_exist(*third)
+
+    def test_the_refusals_name_the_other_store(self):
+        checkpoint, _ = self.ended(self.cp1, JOB_B)
+        self.record("standby", JOB_B)
+        self.clock.advance(wall=40 * DAY)
+        for result in self.prune(), self.holdfast("checkpoints", "delete", self.uri(checkpoint), "--holdfast", "--yes"):
+            self.assertIn(f"--ended-store {OTHER_STORE}`", result.output)
+        self.assert_intact(checkpoint)
 
     def test_the_record_of_a_lost_store_does_not_stop_the_cleanup_of_a_running_job(self):
         job = PluginJob(self, "blue", JOB_A, self.cp1)

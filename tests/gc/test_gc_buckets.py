@@ -235,9 +235,11 @@ class Tests:
         daemon.start()  # a takeover checks the jobs at once
         done = {"listed": True, "working": False, "pending": 0, "failing": 0, "error": None}
         wait_until(lambda: daemon.call("GET", "/v1/gc")[1]["records"] == done, BOUND_S, "the daemon to write the record")
-        prefix = f"c1/blob/job_{job}/blob_holdfast-{daemon.call('GET', '/v1/status')[1]['store_id']}-"
+        store = daemon.call("GET", "/v1/status")[1]["store_id"]
+        prefix = f"c1/blob/job_{job}/blob_holdfast-{store}-"
         self.assertEqual(sum(name.startswith(prefix) for name in self.objects()), 1)
-        self.cli("gc", "run", "--ha-folder", self.uri(self.dir), *self.options(), "--holdfast", "--sole", "--endpoint", self.idle_daemon(), "--yes", "--min-age", "0s")
+        self.cli("gc", "run", "--ha-folder", self.uri(self.dir), *self.options(), "--holdfast", "--sole", "--ended-store", store, "--endpoint", self.idle_daemon(), "--yes",
+                 "--min-age", "0s")
         self.assertEqual(self.tree(), {})
 
     def idle_daemon(self):

@@ -404,13 +404,15 @@ def _collect_ha_directory(world: World, rng: random.Random) -> None:
                       and os.path.basename(path) not in of_discards)
 
     def is_record_of_lost_store(need: Need) -> bool:
-        """--sole declares that the store from before a restore is out of use."""
+        """--ended-store declares that the store from before a restore is out of use."""
         return "/blob_holdfast-" in need.target and f"/blob_holdfast-{world.daemon.get('/v1/status')['store_id']}-" not in need.target
 
     if garbage():
         arguments = ["gc", "run", "--ha-folder", world.storage.uri(world.storage.ha_directory), "--sole", "--delete", *source_options(world.stores)]
-        outcome = commands.run(world, rng, Actor("gc run --ha-folder", may_remove=is_record_of_lost_store), arguments)
-        world.counts["files removed from storageDir at the end"] += len(outcome.change.removed_user_files)
+        lost = {found[1] for path in world.storage.snapshot(world.storage.ha_directory) if (found := re.search("/blob_holdfast-([0-9a-f]{32})", path))} - {world.daemon.get("/v1/status")["store_id"]}
+        for options in [["--ended-store", each] for each in sorted(lost)] + [[]]:
+            outcome = commands.run(world, rng, Actor("gc run --ha-folder", may_remove=is_record_of_lost_store if options else lambda need: False), arguments + options)
+            world.counts["files removed from storageDir at the end"] += len(outcome.change.removed_user_files)
         if remaining := garbage():
             world.report("GARBAGE remains in high-availability.storageDir", remaining[:3])
 
