@@ -53,12 +53,21 @@ static bool application_exists(struct hf_keyspace ks, const struct hf_cluster_re
            !hf_payload_is_ended(ks, set, "applications", id, &info);
 }
 
+/* Each listing asks this for every job, so it does not parse the JSON. */
+static bool has_object(struct hf_bytes properties)
+{
+    static const char member[] = "\"object\"";
+
+    return properties.size > 0 &&
+           memmem(properties.data, properties.size, member, strlen(member)) != NULL;
+}
+
 static bool job_read(struct hf_keyspace ks, const struct hf_cluster_ref *set, const char *trash,
                      const char *id, struct hf_held_job *out)
 {
     char graph[HF_KEY_SIZE_MAX + 1];
     char data[HF_KEY_SIZE_MAX + 1];
-    struct hf_checkpoint_info checkpoint;
+    struct hf_checkpoint_info checkpoint = {.id = 0};
     struct hf_trash_info head;
     struct hf_entry entry;
     struct hf_walk walk;
@@ -81,6 +90,7 @@ static bool job_read(struct hf_keyspace ks, const struct hf_cluster_ref *set, co
             !hf_bytes_text(checkpoint.pointer, out->checkpoint, sizeof out->checkpoint))
             out->checkpoint[0] = '\0';
     }
+    out->has_object = out->checkpoint[0] != '\0' && has_object(checkpoint.properties);
     return exists;
 }
 

@@ -21,6 +21,8 @@ struct hf_held_job {
     /* It was deleted together with its files. */
     bool is_retired;
     bool is_application;
+    /* The newest checkpoint has a checkpoint object. */
+    bool has_object;
 };
 
 /* False: the place has no such job, the job has ended, or its cluster has registered no storageDir. */

@@ -209,7 +209,8 @@ static void order_send(struct hf_run *run, struct hf_bytes graph)
                 .creation = attempt->held.is_retired || attempt->held.is_application
                                 ? HF_RECORD_BESIDE_FILES
                                 : HF_RECORD_IF_SAFE,
-                .checkpoint = attempt->held.checkpoint},
+                .checkpoint = attempt->held.checkpoint,
+                .has_object = attempt->held.has_object},
         .graph = graph,
         .name = job->name != NULL ? job->name : ""};
     struct hf_wire request = hf_wire_writer();

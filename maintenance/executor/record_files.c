@@ -2,6 +2,7 @@
 
 #include "base/memory.h"
 #include "base/mutant.h"
+#include "base/text.h"
 #include "gc/formats/ha_files.h"
 #include "gc/formats/submission_record.h"
 #include "loop/clock.h"
@@ -143,8 +144,13 @@ static bool is_on_device(const char *uri, dev_t device)
 /* With an old plugin, an application on the class path writes nothing to high-availability.storageDir. */
 static bool is_mounted(const struct listing *l, const char *cluster)
 {
+    char plain[HF_GC_FILES_PATH_MAX];
     struct stat st;
 
+    snprintf(plain, sizeof plain, "%s", cluster);
+    hf_percent_decode(plain, "/");
+    if (l->job->has_object)
+        return stat(cluster, &st) == 0 || stat(plain, &st) == 0;
     return hf_mount_of_directory(cluster) != HF_MOUNT_UNKNOWN ||
            (hf_mount_require(cluster, &(struct hf_error){0}) == HF_OK && stat_above(cluster, &st) &&
             (is_on_device(l->job->restore_path, st.st_dev) ||
