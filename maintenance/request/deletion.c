@@ -85,13 +85,19 @@ static enum hf_status check_unexplained(const struct hf_deletion_request *reques
 {
     const bool is_listed = request->target->writer[0] != '\0';
 
-    if (request->is_ended || evidence->stored == NULL)
+    if (evidence->stored == NULL ||
+        (request->is_ended && !hf_stored_roots_has_other_stores(evidence->stored)))
         return HF_OK;
     enum hf_status status =
         hf_stored_roots_search(evidence->stored, request->target->uri, HF_STORED_JOB, err);
     const char *cluster = hf_stored_roots_pointer(evidence->stored, request->uri);
     if (cluster == NULL)
         cluster = hf_stored_roots_rival(evidence->stored, request->uri);
+    /* --ended concerns the job that the user knows, and not its copy in another store. */
+    const bool has_other_store =
+        cluster != NULL && hf_stored_roots_other_store(evidence->stored, cluster) != NULL;
+    if (request->is_ended && !has_other_store)
+        return status;
     const char *unread = hf_text_or(hf_stored_roots_unread(evidence->stored),
                                     hf_stored_roots_unfollowed(evidence->stored, request->job));
     if (status != HF_OK || (cluster == NULL && (unread == NULL || is_listed ||
@@ -100,7 +106,7 @@ static enum hf_status check_unexplained(const struct hf_deletion_request *reques
     if (cluster == NULL)
         return hf_error_set(err, HF_UNAVAILABLE, "%.450s. If the job has ended, use --ended",
                             unread);
-    if (is_listed || hf_stored_roots_other_store(evidence->stored, cluster) != NULL)
+    if (is_listed || has_other_store)
         return hf_error_set(
             err, HF_CONFLICT,
             "cluster %.60s has HA files that point to this checkpoint, and that no "
