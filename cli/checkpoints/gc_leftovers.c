@@ -146,8 +146,8 @@ static enum hf_status take_runs(struct finding *f)
     json_array_foreach(json_object_get(answer, "runs"), i, run)
     {
         if (status == HF_OK && strcmp(hf_cli_text(run, "ha", ""), "holdfast") == 0)
-            status =
-                hf_storage_dir_activity(f->dir, HF_BYTES_OF_STRING(hf_cli_text(run, "cluster", "")),
+            status = hf_storage_dir_run(f->dir, HF_BYTES_OF_STRING(hf_cli_text(run, "cluster", "")),
+                                        HF_BYTES_OF_STRING(hf_cli_text(run, "job_id", "")),
                                         hf_run_record_last_ms(run));
     }
     return status;

@@ -11,6 +11,7 @@
 #include "maintenance/executor/work_dir.h"
 #include "maintenance/sweep/claims.h"
 #include "maintenance/usage/report.h"
+#include "gc/formats/ha_files.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -284,6 +285,7 @@ static void warn_of_leftovers(const struct hf_gc_cli_plan *p)
     const char *ended_store = p->cli->opt.ended_store;
     const bool has_declaration = p->cli->opt.sole || p->cli->opt.ended_cluster != NULL;
     const struct hf_other_store *store;
+    char encoded[HF_GC_FILES_PATH_MAX];
 
     for (size_t i = 0; (store = hf_storage_dir_other_store(p->plan.leftovers, i)) != NULL; i++)
         hf_cli_warn("HA files are kept: cluster %s " HF_OTHER_STORE_ADVICE
@@ -295,12 +297,25 @@ static void warn_of_leftovers(const struct hf_gc_cli_plan *p)
                     "named HA service lists. Name that job's service. If its HA metadata was "
                     "deleted, and no other HA service uses the directory, pass --sole",
                     count[HF_GC_HA_OTHER_JOB]);
-    if (ended_store != NULL && count[HF_GC_HA_ENDED_STORE] == 0 && count[HF_GC_HA_GAP] == 0)
+    if (ended_store != NULL &&
+        hf_ha_encoded_storage(p->plan.target->uri, encoded, sizeof encoded) &&
+        strchr(p->plan.target->uri, '%') == NULL)
         hf_cli_warn(
-            "the directory has no submission record of the store %s. If its path has a space, "
-            "Flink keeps the JARs and records below the percent-encoded path",
-            ended_store);
-    if (count[HF_GC_HA_GAP] > 0 && (has_declaration || ended_store != NULL))
+            "Flink keeps JARs and submission records below the percent-encoded path. Repeat the "
+            "command with --ha-folder %s",
+            encoded);
+    else if (ended_store != NULL && count[HF_GC_HA_ENDED_STORE] == 0 &&
+             count[HF_GC_HA_LACKING] == 0)
+        hf_cli_warn("the directory has no submission record of the store %s", ended_store);
+    if (count[HF_GC_HA_LACKING] > 0)
+        hf_cli_warn(
+            "%" PRIu64
+            " file(s) are kept because only that store had their jobs (HA_LACKING). Submit those "
+            "jobs, and repeat the command. To give them up, add "
+            "--ended-cluster ID for a cluster that has ended. If no other HA service uses the "
+            "directory, --sole gives up all of them, at the latest 30 days after a restore",
+            count[HF_GC_HA_LACKING]);
+    if (count[HF_GC_HA_GAP] > 0 && has_declaration)
         hf_cli_warn(
             "%" PRIu64
             " file(s) are kept because they may belong to jobs that the daemon's store lacks, as "

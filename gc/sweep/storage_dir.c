@@ -51,8 +51,10 @@ struct hf_storage_dir {
     /* Clusters whose directory has the submission record of a store that was not read. */
     struct hf_gc_refs with_other_store;
     struct hf_other_store other_stores[8];
-    /* With settings.ended_store: the stray_key of each job that has the record of a store that was read. */
-    struct hf_gc_refs recorded;
+    /* With settings.ended_store, by stray_key: the time of a job's newest record of that store, and the last time at which
+     * a store that was read is known to have had the job. */
+    struct hf_newest_times ended_records;
+    struct hf_newest_times known_runs;
     /* Metadata of an unknown cluster was not understood: it may name any file. */
     bool all_unreadable;
 };
@@ -103,7 +105,6 @@ struct hf_storage_dir *hf_storage_dir_new(const struct hf_storage_dir_settings *
     hf_gc_refs_init(&dir->imported, HF_STORAGE_DIR_CLUSTERS_MAX);
     hf_gc_refs_init(&dir->with_other_job, HF_STORAGE_DIR_CLUSTERS_MAX);
     hf_gc_refs_init(&dir->with_other_store, HF_STORAGE_DIR_CLUSTERS_MAX);
-    hf_gc_refs_init(&dir->recorded, HF_STORAGE_DIR_NAMES_MAX);
     return dir;
 }
 
@@ -125,7 +126,8 @@ void hf_storage_dir_free(struct hf_storage_dir *dir)
     hf_gc_refs_release(&dir->imported);
     hf_gc_refs_release(&dir->with_other_job);
     hf_gc_refs_release(&dir->with_other_store);
-    hf_gc_refs_release(&dir->recorded);
+    hf_newest_times_release(&dir->ended_records);
+    hf_newest_times_release(&dir->known_runs);
     hf_free(dir);
 }
 
@@ -433,24 +435,45 @@ static struct hf_gc_ref stray_key(struct hf_bytes cluster, struct hf_bytes job)
     return hf_gc_ref_of((struct hf_bytes){(const uint8_t *)text, sizeof text});
 }
 
+static enum hf_status job_time_raise(struct hf_newest_times *times, struct hf_bytes cluster,
+                                     struct hf_bytes job, uint64_t ms)
+{
+    const struct hf_gc_ref key = stray_key(cluster, job);
+
+    return hf_newest_times_raise(times, (struct hf_bytes){(const uint8_t *)&key, sizeof key}, ms)
+               ? HF_OK
+               : HF_NO_MEMORY;
+}
+
+static uint64_t job_time(const struct hf_newest_times *times, struct hf_bytes cluster,
+                         struct hf_bytes job)
+{
+    const struct hf_gc_ref key = stray_key(cluster, job);
+
+    return hf_newest_times_get(times, (struct hf_bytes){(const uint8_t *)&key, sizeof key});
+}
+
+enum hf_status hf_storage_dir_run(struct hf_storage_dir *dir, struct hf_bytes cluster,
+                                  struct hf_bytes job, uint64_t ms)
+{
+    const enum hf_status status = hf_storage_dir_activity(dir, cluster, ms);
+
+    return status == HF_OK && dir->settings.ended_store != NULL && hf_gc_job_is_valid(job)
+               ? job_time_raise(&dir->known_runs, cluster, job, ms)
+               : status;
+}
+
 static bool note_stray_object(struct hf_storage_dir *dir, const struct place *place, uint64_t ms)
 {
-    const struct hf_gc_ref key = stray_key(place->cluster, place->objects);
-
     return hf_newest_times_raise(&dir->stray_objects, place->cluster, ms) &&
-           hf_newest_times_raise(&dir->stray_objects,
-                                 (struct hf_bytes){(const uint8_t *)&key, sizeof key}, ms);
+           job_time_raise(&dir->stray_objects, place->cluster, place->objects, ms) == HF_OK;
 }
 
 /* Of the jobs that may use a JAR. That is any job of the cluster for the JAR of an application. */
 static uint64_t stray_object_ms(const struct hf_storage_dir *dir, const struct place *jar)
 {
-    const struct hf_gc_ref key = stray_key(jar->cluster, jar->id);
-
-    return hf_newest_times_get(&dir->stray_objects,
-                               jar->is_of_application
-                                   ? jar->cluster
-                                   : (struct hf_bytes){(const uint8_t *)&key, sizeof key});
+    return jar->is_of_application ? hf_newest_times_get(&dir->stray_objects, jar->cluster)
+                                  : job_time(&dir->stray_objects, jar->cluster, jar->id);
 }
 
 enum hf_status hf_storage_dir_show_time(struct hf_storage_dir *dir, const struct hf_gc_file *file)
@@ -499,13 +522,15 @@ enum hf_status hf_storage_dir_show(struct hf_storage_dir *dir, const struct hf_g
 
     if (place.form == FORM_RESULT)
         return hf_job_results_note(&dir->results, place.deployment, file->modified_ms);
-    if (record_of(dir, &place) == HF_FOREIGN_RECORD)
-        return is_of_ended_store(dir, &place) ? HF_OK : note_other_store(dir, &place);
-    if (dir->settings.ended_store != NULL && place.id.size > 0 &&
-        record_of(dir, &place) == HF_OWN_RECORD) {
-        const struct hf_gc_ref key = stray_key(place.cluster, place.id);
-        return hf_gc_refs_add(&dir->recorded, (struct hf_bytes){(const uint8_t *)&key, sizeof key});
-    }
+    const enum hf_submission_record record = record_of(dir, &place);
+    if (record == HF_FOREIGN_RECORD && !is_of_ended_store(dir, &place))
+        return note_other_store(dir, &place);
+    if (record != HF_NO_RECORD && dir->settings.ended_store != NULL && place.id.size > 0 &&
+        !place.is_of_application)
+        return job_time_raise(
+            record == HF_OWN_RECORD ? &dir->known_runs : &dir->ended_records, place.cluster,
+            place.id,
+            file->modified_ms != 0 || record == HF_OWN_RECORD ? file->modified_ms : UINT64_MAX);
     if (!is_named(dir, &place))
         return HF_OK;
     if (place.is_imported && !HF_MUTANT(leftovers_trust_imported_objects))
@@ -682,20 +707,27 @@ static bool is_kept_for_gap(const struct hf_storage_dir *dir, const struct place
            !(s->sole && s->now_ms >= start_ms + HF_STORAGE_DIR_SOLE_GAP_MS);
 }
 
-/* A record from a gap may be the only trace of a job that the backup has lacked. */
-static enum hf_gc_reason judge_ended_record(const struct hf_storage_dir *dir,
-                                            const struct place *place, uint64_t modified_ms)
+/* Whether the ended store has started the file's job after a store that was read last had it, as after a backup. The job's HA
+ * files may then be all that keeps its snapshots. Without a daemon, there are no times, and a source must list the job. */
+static bool is_of_lacking_job(const struct hf_storage_dir *dir, const struct place *place)
 {
-    const struct hf_gc_ref key =
-        place->id.size > 0 ? stray_key(place->cluster, place->id) : (struct hf_gc_ref){0};
+    const struct hf_bytes job = place->form == FORM_OBJECT ? place->objects : place->id;
 
-    if (!dir->settings.looked)
-        return HF_GC_HA_NOT_READ;
-    return is_kept_for_gap(dir, place, modified_ms) && !HF_MUTANT(ended_store_ignores_gaps) &&
-                   !hf_gc_refs_has(&dir->recorded,
-                                   (struct hf_bytes){(const uint8_t *)&key, sizeof key})
-               ? HF_GC_HA_GAP
-               : HF_GC_HA_ENDED_STORE;
+    if ((place->form != FORM_BLOB && place->form != FORM_OBJECT) || job.size == 0 ||
+        place->is_of_application || HF_MUTANT(ended_store_ignores_lacking_jobs))
+        return false;
+    const struct hf_bytes id = {job.data + job.size - HF_GC_JOB_SIZE, HF_GC_JOB_SIZE};
+    return job_time(&dir->ended_records, place->cluster, id) >
+               job_time(&dir->known_runs, place->cluster, id) &&
+           (dir->settings.stores.at[0][0] != '\0' || !hf_gc_refs_has(&dir->jobs, id));
+}
+
+static bool is_kept_for_lacking_job(const struct hf_storage_dir *dir, const struct place *place,
+                                    uint64_t modified_ms)
+{
+    return dir->settings.ended_store != NULL && is_of_lacking_job(dir, place) &&
+           !is_ended(dir, place->cluster) &&
+           (!dir->settings.sole || is_kept_for_gap(dir, place, modified_ms));
 }
 
 enum hf_gc_reason hf_storage_dir_judge(const struct hf_storage_dir *dir,
@@ -707,7 +739,9 @@ enum hf_gc_reason hf_storage_dir_judge(const struct hf_storage_dir *dir,
     if (place.form == FORM_FOREIGN)
         return HF_GC_FOREIGN;
     if (is_of_ended_store(dir, &place))
-        return judge_ended_record(dir, &place, file->modified_ms);
+        return !s->looked                                                ? HF_GC_HA_NOT_READ
+               : is_kept_for_lacking_job(dir, &place, file->modified_ms) ? HF_GC_HA_LACKING
+                                                                         : HF_GC_HA_ENDED_STORE;
     /* A cluster in failsafe mode references the whole directory. */
     if (is_named(dir, &place) ||
         (place.form == FORM_OBJECT && hf_gc_refs_has(&dir->names, place.objects)))
@@ -732,6 +766,8 @@ enum hf_gc_reason hf_storage_dir_judge(const struct hf_storage_dir *dir,
         hf_gc_refs_has(&dir->with_other_store, place.cluster) &&
         !(s->sole && HF_MUTANT(sole_overrides_records)))
         return HF_GC_HA_OTHER_JOB;
+    if (is_kept_for_lacking_job(dir, &place, file->modified_ms))
+        return HF_GC_HA_LACKING;
     if (file->modified_ms == 0)
         return HF_GC_NO_TIME;
     if (is_kept_for_gap(dir, &place, file->modified_ms))

@@ -118,6 +118,9 @@ HF_MUST_USE enum hf_status hf_storage_dir_prove(struct hf_storage_dir *dir,
  * from after the last such time may be those of another service. */
 HF_MUST_USE enum hf_status hf_storage_dir_activity(struct hf_storage_dir *dir,
                                                    struct hf_bytes cluster, uint64_t ms);
+/* The same for one job of the cluster. */
+HF_MUST_USE enum hf_status hf_storage_dir_run(struct hf_storage_dir *dir, struct hf_bytes cluster,
+                                              struct hf_bytes job, uint64_t ms);
 /* Call for each file below the folder, after the metadata was reported. The time of a referenced file counts as
  * activity of its cluster. */
 HF_MUST_USE enum hf_status hf_storage_dir_show_time(struct hf_storage_dir *dir,

@@ -195,7 +195,8 @@ static enum hf_status refuse(const char *uri, const char *path, enum hf_service_
     if (line[0] != '\0')
         return hf_error_set(err, HF_CONFLICT,
                             "an earlier run has read another HA service of the kind %s (%s). If it "
-                            "is the same one, add the line \"%s\" to %.100s%s. If no job here uses "
+                            "is the same one, or a restore has replaced it, add the line \"%s\" to "
+                            "%.100s%s. If no job here uses "
                             "it any more, delete that file. Otherwise, give the jobs of each "
                             "service their own directory",
                             name, recorded, line, storage, path);

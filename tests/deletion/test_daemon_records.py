@@ -205,17 +205,26 @@ class DaemonRecords(WithRecords):
     def test_an_ended_store_keeps_its_record_of_a_job_that_the_backup_lacks(self):
         jar, checkpoint = self.stopped_job()
         self.prepare("backup", f"{self.sandbox.work}/backup")
-        lacking = self.later(lambda: self.record("green", JOB_A, store=self.own_store()))
+        original = self.own_store()
+        lacking = self.later(lambda: self.record("green", JOB_A, store=original))
         restore = self.prepare("restore", f"{self.sandbox.work}/backup", "--to", f"file://{self.sandbox.work}/restored")
         self.use_store("restored")
         self.wait_for_records()
+        later = self.later(lambda: self.record("red", JOB_B, store=original))
         suggested = restore.output.splitlines()[-1].split(maxsplit=1)[1]
         self.prepare(*suggested.replace("DIR", self.storage.ha_directory).split(), "--yes")
         self.assertEqual(self.records(store="*"), self.records())
-        self.assert_exist(lacking)
-        self.prepare("gc", "run", "--ha-folder", self.storage.ha_directory, "--holdfast", "--ended-store", suggested.split()[-1], "--ended-cluster", "green", "--yes")
+        self.assert_exist(lacking, later)
+        PluginJob(self, "red", JOB_B, self.cp2).cancel()
+        self.prepare("gc", "run", "--ha-folder", self.storage.ha_directory, "--holdfast", "--ended-store", original, "--ended-cluster", "green", "--yes")
         self.prepare("clusters", "delete", "blue", "--with-files", "--unclaimed", "--yes")
-        self.assert_deleted(lacking, jar, checkpoint + "/_metadata")
+        self.assert_deleted(lacking, later, jar, checkpoint + "/_metadata")
+
+    def test_an_empty_mount_point_gets_no_record_of_a_job_with_a_checkpoint_object(self):
+        self.stopped_job()
+        shutil.rmtree(f"{self.storage.ha_directory}/blue")
+        self.restore()
+        self.assertEqual((self.wait_for_records()["failing"], os.listdir(self.storage.ha_directory)), (1, []))
 
     def test_a_stopped_job_beside_another_store_gets_its_record_back_within_a_minute(self):
         self.stopped_job()

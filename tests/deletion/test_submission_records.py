@@ -104,7 +104,7 @@ class SubmissionRecords(WithRecords):
             self.prepare("undo", self.undo_id(retirement), "--yes")
             self.clock.advance(wall=2 * DAY)
             suggested = SUGGESTED.search(retirement.output)[1].replace("DIR", self.storage.ha_directory).replace("ID", "blue")
-            self.prepare(*suggested.split(), *(() if "--holdfast" in suggested else ("--holdfast",)), "--yes")
+            self.prepare(*suggested.split(), "--ended-cluster", "blue", "--yes")  # the other store has started its job later
             self.prepare("clusters", "delete", "blue", "--with-files", "--yes")
             self.assert_deleted(record, checkpoint + "/_metadata")
 
@@ -167,9 +167,10 @@ class SubmissionRecords(WithRecords):
                 self.assert_exist(*files)
             for store, code in (self.own_store(), 5), ("55", 2):
                 self.assertEqual(self.attempt(*command, "--ended-store", store).code, code)
-            run = self.undo_id(self.prepare(*command, "--ended-store", OTHER_STORE))
-            self.assert_deleted(files[0])
-            self.assert_exist(*files[1:])
+            self.prepare(*command, "--ended-store", OTHER_STORE)
+            self.assert_exist(*files)
+            run = self.undo_id(self.prepare(*command, "--ended-store", OTHER_STORE, "--sole"))
+            self.assert_deleted(*files[:3])
             self.prepare("undo", run, "--ha-folder", self.uri(self.storage.ha_directory), "--yes")
             self.assert_exist(*files)
             self.clock.advance(wall=2 * DAY)
@@ -312,8 +313,10 @@ class SubmissionRecords(WithRecords):
             self.clock.advance(wall=40 * DAY)
             self.assertEqual(self.holdfast("checkpoints", "delete", self.uri(older), "--holdfast", "--yes").code, 5)
             self.assertIn(self.holdfast("checkpoints", "delete", self.uri(newest), "--ended", "--delete", "--holdfast", "--yes").code, (5, 8))
+            self.assertEqual(self.holdfast("checkpoints", "delete", self.uri(newest), "--ended", "--holdfast", "--yes").code, 5)
+            os.remove(record)
             deletion = self.prepare("checkpoints", "delete", self.uri(newest), "--ended", "--holdfast", "--yes")
-            self.assertIn("whether cluster blue has ended", deletion.output)
+            record = self.record("blue", JOB_A)
             purge = "gc", "purge", "--job-folder", self.uri(f"{self.cp1}/{JOB_A}"), "--holdfast", "--older-than", "0s", "--yes"
             self.assertIn(self.holdfast(*purge).code, (5, 8))
             self.prepare("undo", self.undo_id(deletion), "--job-folder", self.uri(f"{self.cp1}/{JOB_A}"), "--yes")
