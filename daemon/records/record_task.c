@@ -12,7 +12,7 @@ void hf_record_order_wire(struct hf_wire *w, struct hf_record_order *order)
     hf_wire_borrowed(w, &order->job.store_id);
     HF_WIRE(w, order->job.creation);
     hf_wire_borrowed(w, &order->job.checkpoint);
-    HF_WIRE(w, order->job.has_object);
+    HF_WIRE(w, order->job.expects_directory);
     hf_wire_bytes(w, &order->graph);
     hf_wire_borrowed(w, &order->name);
     HF_WIRE(w, order->gaps);

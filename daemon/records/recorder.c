@@ -210,7 +210,7 @@ static void order_send(struct hf_run *run, struct hf_bytes graph)
                                 ? HF_RECORD_BESIDE_FILES
                                 : HF_RECORD_IF_SAFE,
                 .checkpoint = attempt->held.checkpoint,
-                .has_object = attempt->held.has_object},
+                .expects_directory = attempt->held.has_object || job->is_restored},
         .graph = graph,
         .name = job->name != NULL ? job->name : ""};
     struct hf_wire request = hf_wire_writer();

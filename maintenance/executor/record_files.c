@@ -149,8 +149,8 @@ static bool is_mounted(const struct listing *l, const char *cluster)
 
     snprintf(plain, sizeof plain, "%s", cluster);
     hf_percent_decode(plain, "/");
-    if (l->job->has_object)
-        return stat(cluster, &st) == 0 || stat(plain, &st) == 0;
+    if (l->job->expects_directory)
+        return hf_mount_of_directory(cluster) != HF_MOUNT_UNKNOWN || stat(plain, &st) == 0;
     return hf_mount_of_directory(cluster) != HF_MOUNT_UNKNOWN ||
            (hf_mount_require(cluster, &(struct hf_error){0}) == HF_OK && stat_above(cluster, &st) &&
             (is_on_device(l->job->restore_path, st.st_dev) ||

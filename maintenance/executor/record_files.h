@@ -23,8 +23,8 @@ struct hf_record_job {
     enum hf_record_creation creation;
     /* The job's newest checkpoint, or "". It can show that a file system is mounted. */
     const char *checkpoint;
-    /* That checkpoint has an object in the cluster's directory. */
-    bool has_object;
+    /* The cluster should have a directory, so files outside storageDir do not show that. */
+    bool expects_directory;
 };
 
 enum { HF_RECORD_NAME_SIZE = 128 };

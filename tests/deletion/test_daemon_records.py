@@ -220,11 +220,17 @@ class DaemonRecords(WithRecords):
         self.prepare("clusters", "delete", "blue", "--with-files", "--unclaimed", "--yes")
         self.assert_deleted(lacking, later, jar, checkpoint + "/_metadata")
 
-    def test_an_empty_mount_point_gets_no_record_of_a_job_with_a_checkpoint_object(self):
-        self.stopped_job()
-        shutil.rmtree(f"{self.storage.ha_directory}/blue")
-        self.restore()
-        self.assertEqual((self.wait_for_records()["failing"], os.listdir(self.storage.ha_directory)), (1, []))
+    def test_an_empty_mount_point_gets_no_record_of_a_job_that_has_had_files_there(self):
+        for is_restored in False, True:
+            self.sandbox.reset({})
+            if is_restored:
+                self.submit(self.savepoints()[0]).suspend()
+                self.wait_for_records()
+            else:
+                self.stopped_job()
+            shutil.rmtree(f"{self.storage.ha_directory}/blue")
+            self.restore() if is_restored else self.sandbox.restart_daemon()
+            self.assertEqual((self.wait_for_records()["failing"], os.listdir(self.storage.ha_directory)), (1, []))
 
     def test_a_stopped_job_beside_another_store_gets_its_record_back_within_a_minute(self):
         self.stopped_job()
