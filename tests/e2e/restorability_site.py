@@ -138,6 +138,8 @@ class Site:
             shutil.copytree(self._pristine / name, target)
         self.daemon.restart()
         self.daemon.wait_ready()
+        # The daemon would otherwise write a submission record while a check deletes the files.
+        wait_until(lambda: not self.daemon.get("/v1/gc")["records"]["working"], JOB_TIMEOUT, "the daemon to check its submission records")
         if cluster.ha == "zookeeper":
             root = f"/flink/{cluster.name}"
             with Client(self.zookeeper.port) as client:
