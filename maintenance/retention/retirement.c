@@ -17,6 +17,7 @@
 #include "maintenance/roots/checkpoint_object.h"
 #include "maintenance/roots/distant_loans.h"
 #include "maintenance/roots/locations.h"
+#include "maintenance/roots/submission_content.h"
 #include "maintenance/storage/mounts.h"
 
 #include <inttypes.h>
@@ -385,7 +386,39 @@ struct ha_listing {
     uint64_t other_ms;
     /* The time of each JAR, by its name. */
     json_t *jars;
+    const char *job;
 };
+
+static bool has_checkpoint(const struct hf_retirement *r, const char *job)
+{
+    const char *uri;
+    json_t *directory;
+
+    json_object_foreach(r->directories, uri, directory)
+    {
+        if (strcmp(hf_json_text(directory, "job"), job) == 0 &&
+            json_object_get(directory, "retains") != NULL)
+            return true;
+    }
+    return false;
+}
+
+/* The restore path of a job without a checkpoint is not moved to the trash, and only the job's submission record keeps it in the
+ * cleanups of other daemons. The daemon removes that record when the trash entry expires. */
+static bool is_needed_for_undo(const struct ha_listing *l, const char *name)
+{
+    const struct hf_retirement *r = l->retirement;
+    hf_auto_buf struct hf_buf content = HF_BUF(HF_SUBMISSION_RECORD_MAX);
+    char uri[HF_GC_FILES_PATH_MAX];
+    struct hf_error ignored;
+
+    if (hf_submission_record_of(HF_BYTES_OF_STRING(name), &r->stores) != HF_OWN_RECORD ||
+        has_checkpoint(r, l->job))
+        return false;
+    return hf_gc_path_in(uri, &ignored, l->set->uri, name) != HF_OK ||
+           hf_files_by_uri_read(r->storages, uri, &content, &ignored) != HF_OK ||
+           !hf_submission_record_parse(hf_buf_bytes(&content), uri, sizeof uri) || uri[0] != '\0';
+}
 
 static enum hf_status on_ha_file(void *arg, const struct hf_gc_entry *entry)
 {
@@ -403,7 +436,8 @@ static enum hf_status on_ha_file(void *arg, const struct hf_gc_entry *entry)
                                               &l->retirement->stores) == HF_NO_RECORD)
         json_object_set_new_nocheck(l->jars, entry->path,
                                     json_integer((json_int_t)entry->modified_ms));
-    hf_file_set_add(l->sets, l->set, entry);
+    if (!is_needed_for_undo(l, entry->path))
+        hf_file_set_add(l->sets, l->set, entry);
     return HF_OK;
 }
 
@@ -469,7 +503,7 @@ static uint64_t plan_ha_directory(struct hf_retirement *r, const char *job, cons
 {
     char spelled[HF_GC_FILES_PATH_MAX];
     json_auto_t *jars = json_object();
-    struct ha_listing l = {.retirement = r, .sets = sets, .jars = jars};
+    struct ha_listing l = {.retirement = r, .sets = sets, .jars = jars, .job = job};
     struct hf_error why = {0};
 
     if (!spell(uri, spelled) || !hf_path_is_below(spelled, home))
