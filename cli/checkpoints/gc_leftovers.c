@@ -148,6 +148,7 @@ static enum hf_status take_runs(struct finding *f)
         if (status == HF_OK && strcmp(hf_cli_text(run, "ha", ""), "holdfast") == 0)
             status = hf_storage_dir_run(f->dir, HF_BYTES_OF_STRING(hf_cli_text(run, "cluster", "")),
                                         HF_BYTES_OF_STRING(hf_cli_text(run, "job_id", "")),
+                                        hf_cli_text(run, "restored_from", ""),
                                         hf_run_record_last_ms(run));
     }
     return status;

@@ -11,6 +11,8 @@
 #include "base/memory.h"
 #include "base/mutant.h"
 #include "base/text.h"
+#include "base/uri.h"
+#include "gc/formats/ha_files.h"
 #include "gc/paths.h"
 #include "gc/sweep/job_results.h"
 
@@ -55,6 +57,8 @@ struct hf_storage_dir {
      * a store that was read is known to have had the job. */
     struct hf_newest_times ended_records;
     struct hf_newest_times known_runs;
+    /* The restore paths that such a store has had for a job; see restore_key. */
+    struct hf_gc_refs known_paths;
     /* Metadata of an unknown cluster was not understood: it may name any file. */
     bool all_unreadable;
 };
@@ -105,6 +109,7 @@ struct hf_storage_dir *hf_storage_dir_new(const struct hf_storage_dir_settings *
     hf_gc_refs_init(&dir->imported, HF_STORAGE_DIR_CLUSTERS_MAX);
     hf_gc_refs_init(&dir->with_other_job, HF_STORAGE_DIR_CLUSTERS_MAX);
     hf_gc_refs_init(&dir->with_other_store, HF_STORAGE_DIR_CLUSTERS_MAX);
+    hf_gc_refs_init(&dir->known_paths, HF_STORAGE_DIR_NAMES_MAX);
     return dir;
 }
 
@@ -128,6 +133,7 @@ void hf_storage_dir_free(struct hf_storage_dir *dir)
     hf_gc_refs_release(&dir->with_other_store);
     hf_newest_times_release(&dir->ended_records);
     hf_newest_times_release(&dir->known_runs);
+    hf_gc_refs_release(&dir->known_paths);
     hf_free(dir);
 }
 
@@ -453,14 +459,51 @@ static uint64_t job_time(const struct hf_newest_times *times, struct hf_bytes cl
     return hf_newest_times_get(times, (struct hf_bytes){(const uint8_t *)&key, sizeof key});
 }
 
-enum hf_status hf_storage_dir_run(struct hf_storage_dir *dir, struct hf_bytes cluster,
-                                  struct hf_bytes job, uint64_t ms)
+static struct hf_bytes restore_key(struct hf_bytes cluster, struct hf_bytes job, const char *path,
+                                   struct hf_gc_ref out[2])
 {
-    const enum hf_status status = hf_storage_dir_activity(dir, cluster, ms);
+    out[0] = stray_key(cluster, job);
+    out[1] = hf_gc_ref_of(hf_restore_directory(HF_BYTES_OF_STRING(hf_uri_parse(path).path)));
+    return (struct hf_bytes){(const uint8_t *)out, 2 * sizeof *out};
+}
 
-    return status == HF_OK && dir->settings.ended_store != NULL && hf_gc_job_is_valid(job)
-               ? job_time_raise(&dir->known_runs, cluster, job, ms)
-               : status;
+enum hf_status hf_storage_dir_run(struct hf_storage_dir *dir, struct hf_bytes cluster,
+                                  struct hf_bytes job, const char *restore_path, uint64_t ms)
+{
+    enum hf_status status = hf_storage_dir_activity(dir, cluster, ms);
+    struct hf_gc_ref key[2];
+
+    if (status != HF_OK || dir->settings.ended_store == NULL || !hf_gc_job_is_valid(job))
+        return status;
+    status = hf_gc_refs_add(&dir->known_paths, restore_key(cluster, job, restore_path, key));
+    return status == HF_OK ? job_time_raise(&dir->known_runs, cluster, job, ms) : status;
+}
+
+enum hf_submission_record hf_storage_dir_compared_record(const struct hf_storage_dir *dir,
+                                                         const struct hf_gc_file *file)
+{
+    const struct place place = place_parse(file);
+    const enum hf_submission_record record = record_of(dir, &place);
+
+    return dir->settings.ended_store != NULL && place.id.size > 0 && !place.is_of_application &&
+                   (record == HF_OWN_RECORD || is_of_ended_store(dir, &place))
+               ? record
+               : HF_NO_RECORD;
+}
+
+enum hf_status hf_storage_dir_restore_path(struct hf_storage_dir *dir,
+                                           const struct hf_gc_file *file, const char *path)
+{
+    const struct place place = place_parse(file);
+    struct hf_gc_ref room[2];
+    const struct hf_bytes key =
+        restore_key(place.cluster, place.id, path != NULL ? path : "", room);
+
+    if (record_of(dir, &place) == HF_OWN_RECORD)
+        return hf_gc_refs_add(&dir->known_paths, key);
+    return path != NULL && (path[0] == '\0' || hf_gc_refs_has(&dir->known_paths, key))
+               ? HF_OK
+               : job_time_raise(&dir->ended_records, place.cluster, place.id, UINT64_MAX);
 }
 
 static bool note_stray_object(struct hf_storage_dir *dir, const struct place *place, uint64_t ms)

@@ -120,7 +120,15 @@ HF_MUST_USE enum hf_status hf_storage_dir_activity(struct hf_storage_dir *dir,
                                                    struct hf_bytes cluster, uint64_t ms);
 /* The same for one job of the cluster. */
 HF_MUST_USE enum hf_status hf_storage_dir_run(struct hf_storage_dir *dir, struct hf_bytes cluster,
-                                              struct hf_bytes job, uint64_t ms);
+                                              struct hf_bytes job, const char *restore_path,
+                                              uint64_t ms);
+/* With `ended_store`, the kind of a record whose restore path must be reported. HF_NO_RECORD: any other file. */
+enum hf_submission_record hf_storage_dir_compared_record(const struct hf_storage_dir *dir,
+                                                         const struct hf_gc_file *file);
+/* Report those of the kind HF_OWN_RECORD first. `path` is NULL if the record cannot be read. */
+HF_MUST_USE enum hf_status hf_storage_dir_restore_path(struct hf_storage_dir *dir,
+                                                       const struct hf_gc_file *file,
+                                                       const char *path);
 /* Call for each file below the folder, after the metadata was reported. The time of a referenced file counts as
  * activity of its cluster. */
 HF_MUST_USE enum hf_status hf_storage_dir_show_time(struct hf_storage_dir *dir,

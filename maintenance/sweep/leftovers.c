@@ -5,6 +5,7 @@
 #include "gc/formats/ha_files.h"
 #include "gc/formats/submission_record.h"
 #include "gc/paths.h"
+#include "maintenance/roots/submission_content.h"
 #include "maintenance/storage/concurrent.h"
 #include "maintenance/storage/file_source.h"
 #include "maintenance/storage/files_by_uri.h"
@@ -24,6 +25,8 @@ struct scan {
     struct handles referenced;
     struct handles stray;
     struct handles stray_graphs;
+    struct handles own_records;
+    struct handles ended_records;
 };
 
 struct judgement {
@@ -71,6 +74,10 @@ static enum hf_status on_shown(void *arg, const struct hf_gc_entry *entry)
     if (is_own(entry))
         return HF_OK;
     enum hf_status status = hf_storage_dir_show_time(s->dir, &file);
+    const enum hf_submission_record record = hf_storage_dir_compared_record(s->dir, &file);
+    if (status == HF_OK && record != HF_NO_RECORD)
+        status =
+            handles_add(record == HF_OWN_RECORD ? &s->own_records : &s->ended_records, entry->path);
     if (status != HF_OK)
         return status;
     if (entry->kind == HF_GC_FILE && hf_storage_dir_is_unproven_handle(s->dir, &file) &&
@@ -162,6 +169,27 @@ static enum hf_status check_stray_graph(void *arg, size_t index, struct hf_error
     return status == HF_NOT_FOUND ? HF_OK : hf_error_set(err, status, "%s", why.text);
 }
 
+struct record_reading {
+    const struct scan *scan;
+    const struct handles *records;
+};
+
+static enum hf_status read_record(void *arg, size_t index, struct hf_error *err)
+{
+    const struct record_reading *r = arg;
+    const struct hf_gc_file file = {HF_BYTES_OF_STRING(r->records->at[index]), 0, false};
+    hf_auto_buf struct hf_buf content = HF_BUF(HF_SUBMISSION_RECORD_MAX);
+    char path[HF_GC_FILES_PATH_MAX];
+    struct hf_error ignored;
+
+    (void)err;
+    const bool is_read =
+        hf_gc_path_in(path, &ignored, r->scan->root, r->records->at[index]) == HF_OK &&
+        hf_files_read(r->scan->files, path, &content, &ignored) == HF_OK &&
+        hf_submission_record_parse(hf_buf_bytes(&content), path, sizeof path);
+    return hf_storage_dir_restore_path(r->scan->dir, &file, is_read ? path : NULL);
+}
+
 static enum hf_status on_encoded(void *arg, const struct hf_gc_entry *entry)
 {
     const struct scan *s = arg;
@@ -204,6 +232,14 @@ enum hf_status hf_leftovers_scan(struct hf_storage_dir *dir, struct hf_gc_files 
         status = hf_concurrent_each(s.stray.count, check_stray, &s, err);
     if (status == HF_OK)
         status = hf_concurrent_each(s.stray_graphs.count, check_stray_graph, &s, err);
+    if (status == HF_OK)
+        status = hf_concurrent_each(s.own_records.count, read_record,
+                                    &(struct record_reading){&s, &s.own_records}, err);
+    if (status == HF_OK)
+        status = hf_concurrent_each(s.ended_records.count, read_record,
+                                    &(struct record_reading){&s, &s.ended_records}, err);
+    handles_release(&s.own_records);
+    handles_release(&s.ended_records);
     handles_release(&s.stray_graphs);
     handles_release(&s.referenced);
     handles_release(&s.stray);

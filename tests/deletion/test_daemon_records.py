@@ -220,6 +220,36 @@ class DaemonRecords(WithRecords):
         self.prepare("clusters", "delete", "blue", "--with-files", "--unclaimed", "--yes")
         self.assert_deleted(lacking, later, jar, checkpoint + "/_metadata")
 
+    def test_an_ended_store_keeps_its_record_with_another_restore_path(self):
+        for storage, is_same in itertools.product(STORAGES[:2], (False, True)):
+            self.sandbox.reset({}, **storage)
+            first, second = self.savepoints(days=0)
+            self.jar("blue", f"job_{JOB_A}")
+            record = self.record("blue", JOB_A, first + "/_metadata" if is_same else second)
+            self.later(lambda: self.submit(first)).suspend()
+            self.wait_for_records()
+            self.prepare("gc", "run", "--ha-folder", self.uri(self.storage.ha_directory), "--holdfast", "--ended-store", OTHER_STORE, "--yes")
+            (self.assert_deleted if is_same else self.assert_exist)(record)
+
+    def test_a_retired_job_without_a_checkpoint_keeps_its_restore_path_until_the_trash_expires(self):
+        for storage in STORAGES[:2]:
+            self.sandbox.reset({}, **storage)
+            used, unused = self.savepoints()
+            jar = self.jar("blue", f"job_{JOB_A}")
+            self.submit(used).suspend()
+            self.wait_for_records()
+            self.prepare("clusters", "delete", "blue", "--with-files", "--yes")
+            self.assert_deleted(jar)
+            self.daemon.record_use()
+            self.use_store("second-store")
+            self.prune()
+            self.assert_intact(used)
+            self.assert_deleted(unused + "/_metadata")
+            self.use_store("store")
+            self.wait_for_records()
+            self.expire_trash()
+            self.assertEqual(self.records(), [])
+
     def test_an_empty_mount_point_gets_no_record_of_a_job_that_has_had_files_there(self):
         for is_restored in False, True:
             self.sandbox.reset({})

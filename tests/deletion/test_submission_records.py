@@ -149,7 +149,7 @@ class SubmissionRecords(WithRecords):
             self.assertEqual(self.holdfast("gc", "run", "blue", JOB_A, "--unlisted", "--yes").code, 5)
             self.assert_intact(used)
             self.assert_intact(other)
-            self.prepare("gc", "run", "--ha-folder", self.uri(self.storage.ha_directory), "--holdfast", "--ended-store", OTHER_STORE, "--yes")
+            self.prepare("gc", "run", "--ha-folder", self.uri(self.storage.ha_directory), "--holdfast", "--ended-store", OTHER_STORE, "--sole", "--yes")
             self.prune()
             self.assert_deleted(record, used + "/_metadata")
 
