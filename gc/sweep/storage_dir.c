@@ -496,6 +496,9 @@ enum hf_status hf_storage_dir_restore_path(struct hf_storage_dir *dir,
 {
     const struct place place = place_parse(file);
     struct hf_gc_ref room[2];
+
+    if (place.id.data == NULL || place.id.size != HF_GC_JOB_SIZE)
+        return HF_OK;
     const struct hf_bytes key =
         restore_key(place.cluster, place.id, path != NULL ? path : "", room);
 
