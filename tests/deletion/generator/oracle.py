@@ -11,6 +11,7 @@ from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field
 from typing import NamedTuple
 
+from tests.deletion.daemon import cluster_path
 from tests.deletion.generator.world import Diverged, World, complete_checkpoints, is_user_file
 
 GRAPH, JAR, PENDING_FILE, RETAINED, QUARANTINED, QUARANTINED_JAR = (
@@ -108,7 +109,9 @@ class Snapshot:
 def _is_obsolete_record(world: World, actor: Actor, path: str, after: Snapshot) -> bool:
     """The daemon and the undo of an import may remove the daemon's own submission record of a job that its store no longer has. No cleanup may remove one."""
     directory, name = os.path.split(path)
-    if not name.startswith("blob_holdfast-") or not actor.name.startswith(("undo of import", "the daemon", "a former leader")):
+    if not name.startswith("blob_holdfast-") or not (actor.name in ("the daemon", "a former leader") or actor.name.startswith("undo of import")):
+        return False
+    if os.path.basename(directory).startswith("application_") and world.daemon.get_stored(cluster_path(directory.split("/")[-3])):
         return False
     held = [(cluster, job_id) for store, cluster, job_id, _ in after.jobs if store == "holdfast"]
     held += [(each.cluster.name, job_id) for each in world.quarantines.values() for job_id in each.checkpoints if not actor.name.startswith("undo of import")]
