@@ -54,13 +54,13 @@ bool hf_deletion_get(struct hf_keyspace ks, const char *cluster_path, const char
     return true;
 }
 
-bool hf_deletion_has_files(struct hf_keyspace ks, const char *cluster_path, const char *id)
+bool hf_deletion_files_of_entry(struct hf_keyspace ks, const char *cluster_path, const char *id,
+                                struct hf_bytes *out)
 {
     struct deletion deletion;
-    struct hf_bytes files;
 
     return hf_value_get(ks, marker_key(cluster_path, id).text, deletion_fields, &deletion) &&
-           hf_deletion_files_get(ks, deletion.id, &files);
+           hf_deletion_files_get(ks, deletion.id, out);
 }
 
 bool hf_deletion_registration(struct hf_keyspace ks, const struct hf_cluster_ref *ref,

@@ -40,8 +40,8 @@ enum hf_status hf_deletion_plan(struct hf_edit e, const char *target, char out_i
 enum hf_status hf_catalog_delete(struct hf_edit e, const char *target, const char *id,
                                  uint64_t wall_ms);
 
-/* The client's note of the files that it moves to the storage's trash with this entry. The daemon does not
- * interpret it, and deletes it with the entry. */
+/* The client's note of the files that it moves to the storage's trash with this entry. The daemon deletes it
+ * with the entry. */
 enum { HF_DELETION_FILES_BYTES_MAX = 64 * 1024 };
 bool hf_deletion_files_get(struct hf_keyspace ks, const char *id, struct hf_bytes *out);
 void hf_deletion_files_put(struct hf_txn *txn, const char *id, struct hf_bytes files);
@@ -50,8 +50,9 @@ void hf_deletion_files_delete(struct hf_keyspace ks, const char *id, struct hf_t
 /* Whether the trash entry is a deletion. If so, out_target receives its target. */
 bool hf_deletion_get(struct hf_keyspace ks, const char *cluster_path, const char *id,
                      char out_target[HF_DELETION_TARGET_SIZE]);
-/* Whether the trash entry was created by, or together with, a deletion that has such a note. */
-bool hf_deletion_has_files(struct hf_keyspace ks, const char *cluster_path, const char *id);
+/* The note of the deletion that has created the trash entry, which can also be one of the cluster's quarantines. */
+bool hf_deletion_files_of_entry(struct hf_keyspace ks, const char *cluster_path, const char *id,
+                                struct hf_bytes *out);
 /* The registration that the cluster has after the trash entry is restored. */
 bool hf_deletion_registration(struct hf_keyspace ks, const struct hf_cluster_ref *ref,
                               const char *id, struct hf_cluster_info *out);

@@ -1,6 +1,5 @@
 /* `holdfast gc purge`: permanently deletes files in the trash. */
 #include "base/memory.h"
-#include "cli/checkpoints/file_removal.h"
 #include "cli/checkpoints/gc_plan.h"
 #include "cli/checkpoints/gc_purge.h"
 #include "cli/checkpoints/gc_runs.h"
@@ -12,6 +11,7 @@
 #include "cli/common/roots.h"
 #include "cli/common/space.h"
 #include "maintenance/executor/pins.h"
+#include "maintenance/executor/retirement_note.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -44,10 +44,11 @@ static enum hf_status take_cluster(struct hf_cli *cli, struct hf_gc_scope *scope
 
 static void print_held(const struct hf_gc_held *held, const char *prefix)
 {
-    hf_cli_print(stderr,
-                 "holdfast: %sthe trash of %" PRIu64
-                 " run(s) is kept, because run %s deleted %s and %s\n",
-                 prefix, held->count, held->id, held->path, held->why);
+    hf_cli_print(stderr, "holdfast: %sthe trash of %" PRIu64 " run(s) is kept, because run %s ",
+                 prefix, held->count, held->id);
+    if (held->path[0] != '\0')
+        hf_cli_print(stderr, "deleted %s and ", held->path);
+    hf_cli_print(stderr, "%s\n", held->why);
 }
 
 static int report_held(const struct hf_cli *cli, const struct hf_gc_runs *runs,
@@ -64,6 +65,9 @@ static int report_held(const struct hf_cli *cli, const struct hf_gc_runs *runs,
     if (held != &purge->unknown && purge->unknown.count > 0)
         print_held(&purge->unknown, "warning: ");
     print_held(held, "");
+    const int code = hf_status_exit(held == &purge->needed ? HF_CONFLICT : HF_UNAVAILABLE);
+    if (held->path[0] == '\0')
+        return code;
     hf_cli_print(stderr, "to restore the file, run: holdfast undo %s %s\n", held->id,
                  hf_cli_trash_arguments(cli, runs->job != NULL ? "job-folder" : "folder",
                                         runs->folder, (char[HF_CLI_TRASH_ARGUMENTS_SIZE]){0}));
@@ -72,7 +76,7 @@ static int report_held(const struct hf_cli *cli, const struct hf_gc_runs *runs,
                      "that run belongs to a deleted cluster, whose files are kept while it is in "
                      "the daemon's trash (trash.keep). To restore the cluster with all its files "
                      "instead, use the cluster's ID from `holdfast undo`\n");
-    return hf_status_exit(held == &purge->needed ? HF_CONFLICT : HF_UNAVAILABLE);
+    return code;
 }
 
 static void add_held(struct hf_gc_held *sum, const struct hf_gc_held *one)
@@ -344,7 +348,8 @@ const struct hf_cli_command hf_command_gc_purge = {
         "Purges one run, the runs of one job, or all runs at any depth below a directory. Shows "
         "the number and size of the files before it asks for confirmation. This cannot be undone. "
         "A run is kept while a job on a named HA service needs a file in its trash, or may need "
-        "one.",
+        "one. The files of `clusters delete --with-files` are kept while that deletion can be "
+        "undone.",
     .run = run_gc_purge,
     .options = HF_CLI_DAEMON HF_CLI_HA_SOURCE
     "holdfast namespace all-namespaces storage unrelated config state-dir job-folder folder "
@@ -371,8 +376,11 @@ const struct hf_cli_command hf_command_gc_purge = {
     .examples = {{"gc purge /checkpoints", "Purge the runs of all jobs that are older than 7 days"},
                  {"gc purge 20261223T171500Z-04d2", "Purge one run now"}},
     .exits = {{4, "the run, cluster, job or directory does not exist"},
-              {5, "another run holds the lock, or a job needs a file in the trash"},
+              {5,
+               "another run holds the lock, a job needs a file in the trash, or a cluster's "
+               "deletion can still be undone"},
               {8,
                "a named HA service, or a checkpoint that may reference a file in the trash, cannot "
-               "be read, or an unlisted job or a YARN application may be about to restore one"}},
+               "be read, an unlisted job or a YARN application may be about to restore one, or a "
+               "cluster's deletion on an unnamed daemon may still be undone"}},
 };

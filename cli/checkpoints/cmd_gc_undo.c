@@ -1,9 +1,9 @@
 /* `holdfast gc undo`: restores the files of a GC run from the trash. */
-#include "cli/checkpoints/file_removal.h"
 #include "cli/checkpoints/gc_runs.h"
 #include "cli/common/command.h"
 #include "cli/common/confirm.h"
 #include "cli/common/output.h"
+#include "maintenance/executor/retirement_note.h"
 
 #include <inttypes.h>
 
@@ -37,7 +37,7 @@ int hf_gc_undo(struct hf_cli *cli, const struct hf_gc_runs *runs)
     struct hf_error err = {0};
     struct hf_gc_undone undone = {0};
     struct hf_gc_evidence evidence = {0};
-    json_auto_t *note = hf_cli_retirement_note(&runs->target->store, runs->id);
+    json_auto_t *note = hf_retirement_note_get(&runs->target->store, runs->id);
 
     if (note != NULL && cli->opt.folder == NULL && cli->opt.job_folder == NULL &&
         cli->opt.ha_folder == NULL)

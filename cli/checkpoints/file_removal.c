@@ -6,18 +6,10 @@
 #include "cli/common/output.h"
 #include "cli/common/settings.h"
 #include "maintenance/executor/local_place.h"
-#include "maintenance/executor/plan_file.h"
 #include "maintenance/sweep/target.h"
 #include "maintenance/usage/report.h"
 
 #include <string.h>
-
-json_t *hf_cli_retirement_note(const struct hf_gc_store *store, const char *id)
-{
-    return strstr(id, HF_RETIREMENT_SUFFIX) != NULL
-               ? hf_gc_plan_get_mark(store, id, HF_RETIREMENT_MARK)
-               : NULL;
-}
 
 void hf_cli_file_sets_json(const struct hf_file_sets *sets, json_t *list)
 {

@@ -6,13 +6,6 @@
 #include "cli/common/cli.h"
 #include "maintenance/executor/file_sets.h"
 
-/* The ID of a retirement's run ends like this. Its plan in each directory has a mark with the *note*:
- * {"trash": ID in the daemon's trash, "run": ID, "directories": [{"uri", "mirror"}]}. */
-#define HF_RETIREMENT_SUFFIX "-retire"
-#define HF_RETIREMENT_MARK "retirement"
-/* NULL: the run is not that of a retirement. The caller owns the result. */
-json_t *hf_cli_retirement_note(const struct hf_gc_store *store, const char *id);
-
 /* Appends {kind, job, directory, files, bytes, kept} for each set that has files or keeps some. */
 void hf_cli_file_sets_json(const struct hf_file_sets *sets, json_t *list);
 void hf_cli_file_sets_print(struct hf_cli *cli, const json_t *list);

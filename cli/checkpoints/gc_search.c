@@ -4,7 +4,6 @@
 #include "base/memory.h"
 #include "base/text.h"
 #include "base/uri.h"
-#include "cli/checkpoints/file_removal.h"
 #include "cli/common/flink_access.h"
 #include "cli/common/output.h"
 #include "cli/common/settings.h"
@@ -14,6 +13,7 @@
 #include "maintenance/storage/files_by_uri.h"
 #include "maintenance/storage/files_object.h"
 #include "maintenance/sweep/target.h"
+#include "maintenance/executor/retirement_note.h"
 
 #include <string.h>
 
@@ -96,7 +96,7 @@ static enum hf_status on_run(void *arg, const struct hf_gc_history *run)
         return HF_OK;
     json_object_set_new_nocheck(s->listed, text, json_true());
     hf_date_parse(run->head.created, &at_ms);
-    json_t *note = hf_cli_retirement_note(&r->store, run->id);
+    json_t *note = hf_retirement_note_get(&r->store, run->id);
     json_array_append_new(
         s->list, json_pack("{s:s, s:s, s:s?, s:n, s:s, s:I, s:o*}", "id",
                            hf_cli_text(note, "trash", run->id), "what",

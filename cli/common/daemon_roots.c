@@ -71,6 +71,7 @@ void hf_cli_daemon_roots(struct hf_cli *cli, struct hf_roots *roots)
         hf_roots_not_checked(roots, "%s", listed.not_checked);
     roots->source_count += status == HF_OK;
     hf_services_append(&roots->services, &listed.services);
+    hf_roots_append_retirements(roots, &listed);
     identify(cli, status == HF_OK, &roots->services);
     roots->objects = listed.objects;
     hf_roots_release(&listed);

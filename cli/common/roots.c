@@ -102,6 +102,7 @@ static void append_replaced(const struct hf_cli *cli, enum hf_service_kind kind,
         hf_kubernetes_scope_is_partial(&more->services.kubernetes, NULL))
         out->services.kubernetes = more->services.kubernetes;
     hf_store_gaps_append(&out->services.gaps, &more->services.gaps);
+    hf_roots_append_retirements(out, more);
     out->services.knows_yarn |= more->services.knows_yarn;
     if (more->objects > out->objects)
         out->objects = more->objects;

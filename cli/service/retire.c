@@ -12,6 +12,8 @@
 #include "cli/common/output.h"
 #include "cli/common/roots.h"
 #include "cli/common/space.h"
+#include "gc/formats/ha_files.h"
+#include "maintenance/executor/retirement_note.h"
 #include "maintenance/retention/retirement.h"
 
 #include <inttypes.h>
@@ -218,11 +220,12 @@ void hf_cli_retirement_abandon(struct hf_cli_retirement *r)
     }
 }
 
-enum hf_status hf_cli_retirement_begin(struct hf_cli_retirement *r, const char *trash_id,
+enum hf_status hf_cli_retirement_begin(struct hf_cli_retirement *r, const json_t *plan,
                                        json_t **out_note, struct hf_error *err)
 {
     const struct hf_cli mirror = hf_cli_for_mirror(r->cli);
     json_auto_t *directories = directories_of(r);
+    char records[HF_GC_FILES_PATH_MAX];
     const json_t *directory;
     size_t i;
 
@@ -231,8 +234,14 @@ enum hf_status hf_cli_retirement_begin(struct hf_cli_retirement *r, const char *
         return HF_OK;
     hf_gc_store_id(r->id);
     snprintf(r->id + strlen(r->id), sizeof r->id - strlen(r->id), HF_RETIREMENT_SUFFIX);
+    const bool has_records =
+        r->rules.storage_dir[0] != '\0' &&
+        hf_ha_blob_directory(r->rules.storage_dir, hf_json_text(r->cluster, "cluster"), records,
+                             sizeof records);
     r->note =
-        json_pack("{s:s, s:s, s:O}", "trash", trash_id, "run", r->id, "directories", directories);
+        json_pack("{s:s, s:s, s:O, s:s, s:I, s:s*}", "trash", hf_json_text(plan, "plan"), "run",
+                  r->id, "directories", directories, "store", r->rules.stores.at[0], "keep_ms",
+                  hf_json_int(plan, "keep_ms"), "records", has_records ? records : NULL);
     hf_auto_free char *text = json_dumps(r->note, JSON_COMPACT);
     if (text == NULL)
         return hf_error_set(err, HF_INVALID, "a directory's name is not UTF-8, or out of memory");

@@ -2,6 +2,7 @@
  * its cluster, quarantine or trash item is missing. docs/internals/storage-format.md describes the keys. */
 #include "daemon/gc/catalog_roots.h"
 
+#include "backends/common/json_buf.h"
 #include "base/memory.h"
 #include "base/mutant.h"
 #include "base/text.h"
@@ -15,6 +16,7 @@
 #include "maintenance/roots/hidden_clusters.h"
 #include "rpc/patterns.h"
 #include "store/borrowed_files.h"
+#include "store/catalog_deletion.h"
 #include "store/claimed_discards.h"
 #include "store/failsafe.h"
 #include "store/observed.h"
@@ -388,6 +390,18 @@ static void clusters_add(struct listing *l)
     }
 }
 
+static void retirement_add(struct listing *l, const char *id)
+{
+    struct hf_bytes text;
+
+    if (!hf_deletion_files_get(l->ks, id, &text))
+        return;
+    json_auto_t *note = json_loadb((const char *)text.data, text.size, 0, NULL);
+    if (note == NULL)
+        hf_roots_fail(l->roots, HF_CORRUPT, "the files of the deletion %s cannot be read", id);
+    hf_roots_add_retirement(l->roots, hf_json_text(note, "run"));
+}
+
 static void trash_add(struct listing *l)
 {
     char key[HF_KEY_SIZE_MAX + 1];
@@ -405,6 +419,7 @@ static void trash_add(struct listing *l)
                 fail_corrupt(l, walk.entry.key);
                 info = (struct hf_trash_info){.deleted_ms = 0};
             }
+            retirement_add(l, id);
             cluster_enter(l, info.cluster, strlen(info.cluster));
             memcpy(job.id, info.job, sizeof job.id);
             snprintf(job.data, sizeof job.data, "/trash/%s/job", id);
@@ -572,6 +587,7 @@ void hf_catalog_roots_restrict(struct hf_roots *roots, const char *patterns)
                       "clusters can get the cause from GET /v1/roots");
     if (roots->not_checked[0] != '\0')
         hf_roots_not_checked(&shown, "restore paths in job graphs that the daemon cannot parse");
+    hf_roots_append_retirements(&shown, roots);
     hf_roots_release(roots);
     *roots = shown;
 }

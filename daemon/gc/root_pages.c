@@ -51,6 +51,15 @@ static json_t *gaps_json(const struct hf_store_gaps *gaps)
     return list;
 }
 
+static json_t *retirements_json(const struct hf_roots *roots)
+{
+    json_t *list = json_array();
+
+    for (size_t i = 0; i < roots->retirement_count; i++)
+        json_array_append_new(list, json_string(roots->retirements[i]));
+    return list;
+}
+
 static void page_send(struct hf_service *service, struct hf_roots_query *query,
                       const struct hf_root_list *list, size_t from)
 {
@@ -74,6 +83,7 @@ static void page_send(struct hf_service *service, struct hf_roots_query *query,
     if (from == 0) {
         json_auto_t *about = service->ops->status(service);
         json_object_set(page, "store_id", json_object_get(about, "store_id"));
+        json_object_set_new(page, "retirements", retirements_json(roots));
     }
     if (from == 0 && roots->services.gaps.count > 0)
         json_object_set_new(page, "gaps", gaps_json(&roots->services.gaps));

@@ -80,6 +80,14 @@ static bool is_off(const struct hf_recorder *r)
            !HF_MUTANT(rehearsal_writes_records);
 }
 
+/* A retirement moves the record to the storage's trash. The job needs a new one only if trash.keep has been raised since. */
+static bool is_covered_by_note(const struct hf_recorder *r, const struct hf_held_job *held)
+{
+    return held->retired_keep_ms != 0 &&
+           (held->retired_keep_ms >= r->table.service->config->trash_keep ||
+            HF_MUTANT(daemon_ignores_raised_trash_keep));
+}
+
 static void text_replace(char **text, const char *value)
 {
     hf_free(*text);
@@ -206,7 +214,7 @@ static void order_send(struct hf_run *run, struct hf_bytes graph)
         .action = attempt->action,
         .job = {.directory = job->directory != NULL ? job->directory : "",
                 .store_id = store_id,
-                .creation = attempt->held.is_retired || attempt->held.is_application
+                .creation = is_covered_by_note(r, &attempt->held) || attempt->held.is_application
                                 ? HF_RECORD_BESIDE_FILES
                                 : HF_RECORD_IF_SAFE,
                 .checkpoint = attempt->held.checkpoint,
@@ -354,7 +362,7 @@ static void job_update(struct hf_job_table *table, struct hf_tabled_job *entry,
     /* Flink deletes the record of a job that it ends. */
     if (is_read && !is_led)
         text_replace(&job->directory, held.directory);
-    const bool waits = r->has_listed ? is_led || (is_read && held.is_retired)
+    const bool waits = r->has_listed ? is_led || (is_read && held.retired_keep_ms != 0)
                                      : is_led && is_read && held.checkpoint[0] != '\0';
     job->is_checked = false;
     schedule(job, waits ? DELAY_MS : 0);

@@ -8,6 +8,7 @@
 #include "maintenance/executor/batch.h"
 #include "maintenance/executor/missed_claims.h"
 #include "maintenance/executor/nested_directories.h"
+#include "maintenance/executor/retirement_note.h"
 #include "maintenance/executor/trash_directories.h"
 #include "maintenance/storage/concurrent.h"
 #include "maintenance/storage/denial.h"
@@ -657,7 +658,8 @@ struct purging {
     /* Covers the directory that contains the store, so that all plans share one load of the roots. */
     struct hf_recheck shared;
     bool is_shared_too_large;
-    /* Plans are purged concurrently, but only one at a time can use `shared`. */
+    struct hf_retirement_check retirements;
+    /* Plans are purged concurrently, but only one at a time can use `shared` and `retirements`. */
     struct hf_concurrent_lock checking;
     struct hf_error *err;
 };
@@ -771,6 +773,8 @@ static enum hf_status check_trash_not_needed(struct purging *p, struct walk *w)
     if (status == HF_OK && p->purge->not_checked[0] == '\0')
         snprintf(p->purge->not_checked, sizeof p->purge->not_checked, "%s",
                  hf_recheck_not_checked(p->is_shared_too_large ? &check.own : &p->shared));
+    if (status == HF_OK)
+        status = hf_retirement_check_run(&p->retirements, p->store, &w->run, w->err);
     hf_concurrent_unlock(&p->checking);
     hf_recheck_release(&check.own);
     return status == HF_OK ? hf_missed_claims_check(p->store, &w->run, &p->purge->unknown, w->err)
@@ -963,6 +967,7 @@ enum hf_status hf_gc_history_purge(struct hf_gc_store *store, struct hf_gc_purge
                    .directory_count = 1,
                    .is_for_trash = true,
                    .covers_many_jobs = true},
+        .retirements = {.purge = purge},
         .err = err,
     };
     uint64_t until_ms = purge->now_ms > purge->older_ms ? purge->now_ms - purge->older_ms : 0;
@@ -972,6 +977,7 @@ enum hf_status hf_gc_history_purge(struct hf_gc_store *store, struct hf_gc_purge
              store->home);
     enum hf_status status = hf_gc_plan_each(store, until_ms, purge_one, &purging, err);
     hf_recheck_release(&purging.shared);
+    hf_retirement_check_release(&purging.retirements);
     if (status == HF_OK && purge->id == NULL && purge->suffix == NULL)
         status = purge_replaced(&purging, until_ms);
     if (status != HF_OK || purge->plans + purge->files == 0 || purge->mode != HF_GC_PERFORM)

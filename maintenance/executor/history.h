@@ -101,6 +101,7 @@ HF_MUST_USE enum hf_status hf_gc_history_undo(struct hf_gc_store *store,
 struct hf_gc_held {
     uint64_t count;
     char id[HF_GC_ID_SIZE];
+    /* "": the whole run is kept, and `why` follows its ID. */
     char path[HF_ERROR_TEXT_MAX];
     char why[2 * HF_ERROR_TEXT_MAX];
 };

@@ -524,7 +524,8 @@ static enum hf_status read_marks(struct copy copy, const char *id, const char *p
         status = path_in(copy, id, name, path, err);
         if (status == HF_OK)
             status = hf_gc_store_json(copy.files, path, &content, err);
-        if (content != NULL && json_array_append_new(out, content) != 0)
+        if (status == HF_OK &&
+            json_array_append_new(out, content != NULL ? content : json_null()) != 0)
             status = hf_error_set(err, HF_NO_MEMORY, "out of memory");
     }
     return status == HF_NOT_FOUND ? HF_OK : status;

@@ -113,7 +113,7 @@ HF_MUST_USE enum hf_status hf_gc_plan_mark_restoring(const struct hf_gc_store *s
                                                      const char *id, struct hf_error *err);
 /* The JSON content of a mark. NULL: it is missing, empty or unreadable. */
 json_t *hf_gc_plan_get_mark(const struct hf_gc_store *store, const char *id, const char *mark);
-/* Appends the JSON content of each mark whose name begins with `prefix`, from both copies. */
+/* Appends the JSON content of each mark whose name begins with `prefix`, from both copies. A mark that is not JSON yields null. */
 HF_MUST_USE enum hf_status hf_gc_plan_get_marks(const struct hf_gc_store *store, const char *id,
                                                 const char *prefix, json_t *out,
                                                 struct hf_error *err);

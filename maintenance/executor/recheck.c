@@ -194,9 +194,10 @@ enum hf_status hf_recheck_file(struct hf_recheck *r, const char *path, struct hf
             return status;
         *out = hf_stored_roots_find(r->stored, r->uri, path, NULL);
         const char *unread = hf_stored_roots_unread(r->stored);
-        const bool may_be_needed =
-            out->kind == HF_NOT_NEEDED && r->is_for_trash && hf_gc_is_metadata(path);
-        if (may_be_needed && hf_stored_roots_holder(r->stored, path) != NULL)
+        const bool is_purged = out->kind == HF_NOT_NEEDED && r->is_for_trash;
+        const bool may_be_needed = is_purged && hf_gc_is_metadata(path);
+        if (may_be_needed ? hf_stored_roots_holder(r->stored, path) != NULL
+                          : is_purged && hf_stored_roots_holds_ha_file(r->stored, path))
             *out = (struct hf_need){
                 HF_NEED_UNKNOWN, &unread_daemon,
                 "its job has the submission record of a daemon that was not "

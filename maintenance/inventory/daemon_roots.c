@@ -18,6 +18,19 @@ static void gaps_add(struct hf_store_gaps *gaps, const json_t *list)
     }
 }
 
+static void retirements_add(struct hf_roots *roots, const json_t *list)
+{
+    const json_t *run;
+    size_t i;
+
+    roots->lacks_retirements = !json_is_array(list);
+    json_array_foreach(list, i, run)
+    {
+        if (json_is_string(run))
+            hf_roots_add_retirement(roots, json_string_value(run));
+    }
+}
+
 static enum hf_status pages_read(const struct hf_daemon_api *api, struct hf_roots *roots,
                                  struct hf_error *err)
 {
@@ -33,6 +46,8 @@ static enum hf_status pages_read(const struct hf_daemon_api *api, struct hf_root
             return status;
         const json_t *entries = json_object_get(page, "roots");
         const char *next = hf_json_text(page, "next");
+        if (after[0] == '\0')
+            retirements_add(roots, json_object_get(page, "retirements"));
         after[0] = '\0';
         if (!json_is_array(entries) || !hf_percent_encode(after, sizeof after, next, HF_UNRESERVED))
             return hf_error_set(err, HF_FOREIGN, "the response is not a list of roots");

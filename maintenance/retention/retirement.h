@@ -29,9 +29,10 @@ struct hf_retirement {
     bool is_deleted;
     /* Out: what the sources and the search do not cover; "": nothing. */
     char not_checked[HF_ERROR_TEXT_MAX];
+    /* Out: the stores that were read, that of the cluster first. */
+    struct hf_store_ids stores;
 
     /* Private; filled by the first plan. */
-    struct hf_store_ids stores;
     json_t *own_roots;
     json_t *jobs;          /* by ID: why all its files are kept, or "" */
     json_t *directories;   /* by URI: {job, recorded: [checkpoint IDs], retains, kept} */

@@ -53,11 +53,40 @@ const char *hf_root_application(const struct hf_root *root)
     return slash != NULL ? slash + 1 : root->cluster;
 }
 
+void hf_roots_add_retirement(struct hf_roots *roots, const char *run)
+{
+    char **all = hf_grow((void *)roots->retirements, roots->retirement_count, sizeof *all);
+
+    if (all != NULL)
+        roots->retirements = all;
+    if (all != NULL && (all[roots->retirement_count] = hf_strdup(run)) != NULL)
+        roots->retirement_count++;
+    else
+        hf_roots_fail(roots, HF_NO_MEMORY, "out of memory");
+}
+
+void hf_roots_append_retirements(struct hf_roots *roots, const struct hf_roots *more)
+{
+    for (size_t i = 0; i < more->retirement_count; i++)
+        hf_roots_add_retirement(roots, more->retirements[i]);
+    roots->lacks_retirements |= more->lacks_retirements;
+}
+
+bool hf_roots_has_retirement(const struct hf_roots *roots, const char *run)
+{
+    for (size_t i = 0; i < roots->retirement_count; i++) {
+        if (strcmp(roots->retirements[i], run) == 0)
+            return true;
+    }
+    return false;
+}
+
 void hf_roots_append(struct hf_roots *roots, const struct hf_roots *more)
 {
     for (size_t i = 0; i < more->count; i++)
         hf_roots_add(roots, &more->at[i]);
     roots->source_count += more->source_count;
+    hf_roots_append_retirements(roots, more);
     hf_services_append(&roots->services, &more->services);
     if (more->objects > roots->objects)
         roots->objects = more->objects;
@@ -111,6 +140,9 @@ void hf_roots_release(struct hf_roots *roots)
     for (size_t i = 0; i < roots->count; i++)
         hf_free((char *)(uintptr_t)roots->at[i].uri);
     hf_free(roots->at);
+    for (size_t i = 0; i < roots->retirement_count; i++)
+        hf_free(roots->retirements[i]);
+    hf_free((void *)roots->retirements);
     *roots = (struct hf_roots){.count = 0};
 }
 

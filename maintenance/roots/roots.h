@@ -111,6 +111,11 @@ struct hf_roots {
     struct hf_services services;
     /* Whether a daemon was read, and listed the objects of its entries. */
     enum hf_root_objects { HF_OBJECTS_NO_DAEMON, HF_OBJECTS_LISTED, HF_OBJECTS_OMITTED } objects;
+    /* The run ID of each `clusters delete --with-files` that a daemon can still undo. */
+    char **retirements;
+    size_t retirement_count;
+    /* A daemon was read that is too old to list them. */
+    bool lacks_retirements;
     /* Why a source that was named could not be read completely. Nothing may be deleted unless its
      * status is HF_OK. */
     struct hf_error incomplete;
@@ -144,6 +149,10 @@ struct hf_registrations {
 void hf_roots_add(struct hf_roots *roots, const struct hf_root *root);
 /* Copies all of `more`, including what it lacks. */
 void hf_roots_append(struct hf_roots *roots, const struct hf_roots *more);
+/* Without memory the roots become incomplete. */
+void hf_roots_add_retirement(struct hf_roots *roots, const char *run);
+void hf_roots_append_retirements(struct hf_roots *roots, const struct hf_roots *more);
+bool hf_roots_has_retirement(const struct hf_roots *roots, const char *run);
 /* Removes the restore paths of jobs that have ended at least `age_ms` ago; with 0, all of them. They keep
  * only whole snapshots from expiring, and must not delay the discards of a running job. */
 void hf_roots_expire_origins(struct hf_roots *roots, uint64_t age_ms, uint64_t wall_ms);

@@ -428,6 +428,19 @@ static enum hf_status read_file(struct hf_stored_roots *stored, const char *uri,
                : keep_snapshot(stored, directory, ha.cluster);
 }
 
+bool hf_stored_roots_holds_ha_file(const struct hf_stored_roots *stored, const char *path)
+{
+    const struct hf_ha_path ha = hf_ha_path_of(stored, path);
+    char shown[4 * HF_HA_NAME_SIZE];
+
+    return (ha.kind == HF_HA_PATH_JARS || ha.kind == HF_HA_PATH_OBJECTS) &&
+           json_object_get(stored->other_stores, hf_text_show(ha.cluster, shown, sizeof shown)) !=
+               NULL &&
+           json_object_get(stored->recorded, ha.job) != NULL &&
+           json_object_get(stored->with_objects, ha.job) == NULL &&
+           !HF_MUTANT(record_holds_no_trashed_jar);
+}
+
 struct objects {
     char directory[HF_GC_FILES_PATH_MAX];
     json_t *uris;

@@ -149,7 +149,9 @@ bool hf_stored_roots_has_gap_files(const struct hf_stored_roots *stored);
 /* The ID of such a cluster that may retain any checkpoint in the job directory above `path`: it has the submission record of
  * another store, but no checkpoint objects, which plugins up to 0.7.0 do not write. No source runs the job. NULL: none. */
 const char *hf_stored_roots_holder(const struct hf_stored_roots *stored, const char *path);
-/* The same for a job that a source runs. It counts only against a user's deletion of a checkpoint. */
+/* Whether the file is a JAR or a checkpoint object of such a cluster's job. */
+bool hf_stored_roots_holds_ha_file(const struct hf_stored_roots *stored, const char *path);
+/* As hf_stored_roots_holder, for a job that a source runs. It counts only against a user's deletion of a checkpoint. */
 const char *hf_stored_roots_rival(const struct hf_stored_roots *stored, const char *path);
 /* The ID of such a cluster whose HA files point to this checkpoint's directory, or else of its holder. NULL: none. */
 const char *hf_stored_roots_pointer(const struct hf_stored_roots *stored, const char *checkpoint);
