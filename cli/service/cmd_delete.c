@@ -38,7 +38,8 @@ static const char *next_start_cell(const json_t *job, char *out)
     if (has_unread_records(job))
         return "not checked: it may have ended or advanced in failsafe mode";
     if (!json_is_object(checkpoint))
-        return is_quarantined ? "restarts if readable; no checkpoint" : "restarts; no checkpoint";
+        return is_quarantined ? "restarts if readable; no checkpoint"
+                              : "restarts from its restore path, if any";
     snprintf(out, HF_CLI_CELL_SIZE, "resumes from checkpoint %lld%s",
              (long long)hf_json_int(checkpoint, "id"), is_quarantined ? " if readable" : "");
     return out;

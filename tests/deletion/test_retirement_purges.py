@@ -124,7 +124,7 @@ class RetirementPurges(WithFiles):
         self.expire()
         shutil.rmtree(self.storage.ha_directory)
         result = self.attempt("gc", "purge", "--folder", self.mirror, user=CRON)
-        self.assertEqual((result.code, "is not mounted here" in result.output), (8, True), self.explain(""))
+        self.assertEqual((result.code, "/ha/orders/blob" in result.output), (8, True), self.explain(""))
         self.prepare("gc", "purge", "--folder", self.mirror, "--holdfast")
 
     def test_a_note_of_an_older_version_counts_for_seven_days(self):
