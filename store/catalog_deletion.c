@@ -54,15 +54,6 @@ bool hf_deletion_get(struct hf_keyspace ks, const char *cluster_path, const char
     return true;
 }
 
-bool hf_deletion_files_of_entry(struct hf_keyspace ks, const char *cluster_path, const char *id,
-                                struct hf_bytes *out)
-{
-    struct deletion deletion;
-
-    return hf_value_get(ks, marker_key(cluster_path, id).text, deletion_fields, &deletion) &&
-           hf_deletion_files_get(ks, deletion.id, out);
-}
-
 bool hf_deletion_registration(struct hf_keyspace ks, const struct hf_cluster_ref *ref,
                               const char *id, struct hf_cluster_info *out)
 {

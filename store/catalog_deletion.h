@@ -50,9 +50,6 @@ void hf_deletion_files_delete(struct hf_keyspace ks, const char *id, struct hf_t
 /* Whether the trash entry is a deletion. If so, out_target receives its target. */
 bool hf_deletion_get(struct hf_keyspace ks, const char *cluster_path, const char *id,
                      char out_target[HF_DELETION_TARGET_SIZE]);
-/* The note of the deletion that has created the trash entry, which can also be one of the cluster's quarantines. */
-bool hf_deletion_files_of_entry(struct hf_keyspace ks, const char *cluster_path, const char *id,
-                                struct hf_bytes *out);
 /* The registration that the cluster has after the trash entry is restored. */
 bool hf_deletion_registration(struct hf_keyspace ks, const struct hf_cluster_ref *ref,
                               const char *id, struct hf_cluster_info *out);

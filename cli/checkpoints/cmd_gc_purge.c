@@ -1,5 +1,6 @@
 /* `holdfast gc purge`: permanently deletes files in the trash. */
 #include "base/memory.h"
+#include "cli/checkpoints/gc_leftovers.h"
 #include "cli/checkpoints/gc_plan.h"
 #include "cli/checkpoints/gc_purge.h"
 #include "cli/checkpoints/gc_runs.h"
@@ -11,7 +12,6 @@
 #include "cli/common/roots.h"
 #include "cli/common/space.h"
 #include "maintenance/executor/pins.h"
-#include "maintenance/executor/retirement_note.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -71,11 +71,6 @@ static int report_held(const struct hf_cli *cli, const struct hf_gc_runs *runs,
     hf_cli_print(stderr, "to restore the file, run: holdfast undo %s %s\n", held->id,
                  hf_cli_trash_arguments(cli, runs->job != NULL ? "job-folder" : "folder",
                                         runs->folder, (char[HF_CLI_TRASH_ARGUMENTS_SIZE]){0}));
-    if (strstr(held->id, HF_RETIREMENT_SUFFIX) != NULL)
-        hf_cli_print(stderr,
-                     "that run belongs to a deleted cluster, whose files are kept while it is in "
-                     "the daemon's trash (trash.keep). To restore the cluster with all its files "
-                     "instead, use the cluster's ID from `holdfast undo`\n");
     return code;
 }
 
@@ -175,6 +170,7 @@ static enum hf_status purge_directory(void *arg, const struct hf_gc_runs *runs,
     add_held(&pass->sum.unknown, &one.unknown);
     if (pass->sum.not_checked[0] == '\0')
         memcpy(pass->sum.not_checked, one.not_checked, sizeof one.not_checked);
+    pass->sum.has_ended_store |= one.has_ended_store;
     if (pass->sum.elsewhere.status == HF_OK)
         pass->sum.elsewhere = one.elsewhere;
     if (one.mode == pass->request.mode) {
@@ -230,6 +226,7 @@ static enum hf_status count(struct hf_gc_purging *p, struct hf_cli_number older_
                                                     .cache = evidence->cache,
                                                     .registrations = hf_gc_registrations(cli)},
                                         .is_unclaimed = cli->opt.unclaimed,
+                                        .ended_store = cli->opt.ended_store,
                                         .mode = HF_GC_COUNT,
                                         .now_ms = hf_clock_wall_ms(),
                                         .older_ms = hf_cli_number_or(older_than, HF_CLI_PURGE_MS)},
@@ -243,6 +240,9 @@ static enum hf_status count(struct hf_gc_purging *p, struct hf_cli_number older_
         hf_cli_warn(
             "not checked: whether a job needs a file in the trash. To check that, name the "
             "HA services with --holdfast, --kubernetes or --zookeeper");
+    if (cli->opt.ended_store != NULL && !p->pass.sum.has_ended_store)
+        hf_cli_warn("--ended-store has no effect, because no selected run waits for the store %s",
+                    cli->opt.ended_store);
     if (p->pass.sum.not_checked[0] != '\0')
         hf_cli_warn("not checked: %s", p->pass.sum.not_checked);
     return HF_OK;
@@ -329,6 +329,8 @@ static int run_gc_purge(struct hf_cli *cli)
 
     enum hf_status status = id != NULL ? hf_gc_scope_take(cli, 0, &scope, &err)
                                        : hf_gc_scope_take_swept(cli, &scope, &err);
+    if (status == HF_OK)
+        status = hf_gc_check_ended_store(cli, &err);
     if (status == HF_OK && scope.cluster != NULL)
         status = take_cluster(cli, &scope, &err);
     else if (status == HF_OK)
@@ -353,7 +355,7 @@ const struct hf_cli_command hf_command_gc_purge = {
     .run = run_gc_purge,
     .options = HF_CLI_DAEMON HF_CLI_HA_SOURCE
     "holdfast namespace all-namespaces storage unrelated config state-dir job-folder folder "
-    "ha-folder unclaimed "
+    "ha-folder unclaimed ended-store "
     "older-than",
     .changes = true,
     .confirms = true,
@@ -370,6 +372,8 @@ const struct hf_cli_command hf_command_gc_purge = {
          {"unclaimed", .excludes = "ha-folder",
           .help = "confirm that no job waits to start from a snapshot in the trash, or needs the "
                   "restore path of an ended job"},
+         {"ended-store", .help = "a metadata store that is lost or out of use, whose deletions of "
+                                 "clusters no longer keep their files"},
          {"older-than",
           .help =
               "purge only runs that are older than this (default: 7d, or any age if ID is given)"}},

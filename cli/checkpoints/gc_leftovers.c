@@ -378,6 +378,19 @@ static enum hf_status take_ended(struct finding *f, const char *name, struct hf_
     return status;
 }
 
+enum hf_status hf_gc_check_ended_store(const struct hf_cli *cli, struct hf_error *err)
+{
+    const char *id = cli->opt.ended_store;
+
+    return id == NULL || hf_hex_is(HF_BYTES_OF_STRING(id), HF_STORE_ID_DIGITS)
+               ? HF_OK
+               : hf_error_set(
+                     err, HF_INVALID,
+                     "--ended-store: a store ID has 32 lowercase hexadecimal digits, as in the "
+                     "name of a submission record. `holdfast gc plan --ha-folder DIR --holdfast` "
+                     "shows the IDs");
+}
+
 /* Options as settings of the judge. A file has to be a day old, as a cluster
  * that is starting writes it before its HA metadata names it. */
 static enum hf_status take_settings(struct hf_cli *cli, struct hf_storage_dir_settings *s,
@@ -390,12 +403,8 @@ static enum hf_status take_settings(struct hf_cli *cli, struct hf_storage_dir_se
         .sole = cli->opt.sole,
         .ended_store = cli->opt.ended_store,
     };
-    if (s->ended_store != NULL &&
-        !hf_hex_is(HF_BYTES_OF_STRING(s->ended_store), HF_STORE_ID_DIGITS))
-        return hf_error_set(
-            err, HF_INVALID,
-            "--ended-store: a store ID has 32 lowercase hexadecimal digits, as in the name of a "
-            "submission record. `holdfast gc plan --ha-folder DIR --holdfast` shows the IDs");
+    if (hf_gc_check_ended_store(cli, err) != HF_OK)
+        return err->status;
     if (cli->opt.job_folder != NULL || cli->arg_count > 0)
         return hf_error_set(
             err, HF_INVALID,

@@ -16,4 +16,7 @@
 struct hf_gc_target *hf_gc_find_leftovers(struct hf_cli *cli, struct hf_storage_dir **out_dir,
                                           struct hf_error *err);
 
+/* HF_INVALID: the value of --ended-store is no store ID. */
+HF_MUST_USE enum hf_status hf_gc_check_ended_store(const struct hf_cli *cli, struct hf_error *err);
+
 #endif

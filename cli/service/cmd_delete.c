@@ -318,7 +318,7 @@ static int perform(struct hf_cli *cli, const char *path, json_t *plan,
     struct hf_error err = {0};
 
     if (settle_notes(cli, &err) != HF_OK ||
-        (retirement != NULL && hf_cli_retirement_begin(retirement, plan, &note, &err) != HF_OK))
+        (retirement != NULL && hf_cli_retirement_begin(retirement, id, &note, &err) != HF_OK))
         return hf_cli_fail(&err);
     json_auto_t *fields = json_pack("{s:s, s:O*}", "plan", id, "files", note);
     hf_auto_free char *body = json_dumps(fields, JSON_COMPACT);

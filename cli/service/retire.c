@@ -12,7 +12,6 @@
 #include "cli/common/output.h"
 #include "cli/common/roots.h"
 #include "cli/common/space.h"
-#include "gc/formats/ha_files.h"
 #include "maintenance/executor/retirement_note.h"
 #include "maintenance/retention/retirement.h"
 
@@ -220,12 +219,12 @@ void hf_cli_retirement_abandon(struct hf_cli_retirement *r)
     }
 }
 
-enum hf_status hf_cli_retirement_begin(struct hf_cli_retirement *r, const json_t *plan,
+enum hf_status hf_cli_retirement_begin(struct hf_cli_retirement *r, const char *trash_id,
                                        json_t **out_note, struct hf_error *err)
 {
     const struct hf_cli mirror = hf_cli_for_mirror(r->cli);
     json_auto_t *directories = directories_of(r);
-    char records[HF_GC_FILES_PATH_MAX];
+    char ha_directory[HF_GC_FILES_PATH_MAX];
     const json_t *directory;
     size_t i;
 
@@ -234,14 +233,12 @@ enum hf_status hf_cli_retirement_begin(struct hf_cli_retirement *r, const json_t
         return HF_OK;
     hf_gc_store_id(r->id);
     snprintf(r->id + strlen(r->id), sizeof r->id - strlen(r->id), HF_RETIREMENT_SUFFIX);
-    const bool has_records =
-        r->rules.storage_dir[0] != '\0' &&
-        hf_ha_blob_directory(r->rules.storage_dir, hf_json_text(r->cluster, "cluster"), records,
-                             sizeof records);
-    r->note =
-        json_pack("{s:s, s:s, s:O, s:s, s:I, s:s*}", "trash", hf_json_text(plan, "plan"), "run",
-                  r->id, "directories", directories, "store", r->rules.stores.at[0], "keep_ms",
-                  hf_json_int(plan, "keep_ms"), "records", has_records ? records : NULL);
+    const bool has_ha = r->rules.storage_dir[0] != '\0' &&
+                        hf_gc_path_in(ha_directory, NULL, r->rules.storage_dir,
+                                      hf_json_text(r->cluster, "cluster")) == HF_OK;
+    r->note = json_pack("{s:s, s:s, s:O, s:s, s:s*}", "trash", trash_id, "run", r->id,
+                        "directories", directories, "store", r->rules.stores.at[0], "ha_directory",
+                        has_ha ? ha_directory : NULL);
     hf_auto_free char *text = json_dumps(r->note, JSON_COMPACT);
     if (text == NULL)
         return hf_error_set(err, HF_INVALID, "a directory's name is not UTF-8, or out of memory");
@@ -296,8 +293,8 @@ static void report(struct hf_cli_retirement *r, const struct hf_executor_result 
         return;
     hf_cli_print(cli->out,
                  "%" PRIu64
-                 " file(s), %s, moved to the storage's trash. To free the space after 7 "
-                 "days, run:\n",
+                 " file(s), %s, moved to the storage's trash. To free the space after 7 days, or "
+                 "after trash.keep if that is longer, run:\n",
                  done->files, hf_cli_bytes((json_int_t)done->bytes, bytes));
     json_array_foreach(json_object_get(r->note, "directories"), i, directory)
     {

@@ -22,9 +22,9 @@ struct hf_cli_change hf_cli_retirement_change(struct hf_cli_retirement *retireme
 HF_MUST_USE enum hf_status hf_cli_retirement_check(const struct hf_cli_retirement *retirement,
                                                    struct hf_error *err);
 
-/* Creates the plans, for the daemon's `plan` of the deletion. *out_note is borrowed, and is NULL if there is no file to move. */
+/* Creates the plans. *out_note is borrowed, and is NULL if there is no file to move. */
 HF_MUST_USE enum hf_status hf_cli_retirement_begin(struct hf_cli_retirement *retirement,
-                                                   const json_t *plan, json_t **out_note,
+                                                   const char *trash_id, json_t **out_note,
                                                    struct hf_error *err);
 /* Moves the files after the deletion of the HA metadata. Prints the result, or with -o json adds it to
  * `result`. */

@@ -58,8 +58,11 @@ static enum hf_status restore_in(const struct hf_cli *typed, const char *id,
         status = hf_gc_history_undo(store, &evidence.storages, id,
                                     cli.opt.dry_run ? HF_GC_COUNT : HF_GC_PERFORM, &undone, err);
     *files += undone.files;
-    if (has_conflict != NULL && (undone.taken > 0 || undone.lost > 0 ||
-                                 hf_status_exit(status) == hf_status_exit(HF_CONFLICT)))
+    /* A job can be recovered without its restore points. */
+    const bool is_missing =
+        undone.lost > 0 || hf_status_exit(status) == hf_status_exit(HF_CONFLICT);
+    if (has_conflict != NULL &&
+        (undone.taken > 0 || (is_missing && !json_is_true(json_object_get(directory, "mirror")))))
         *has_conflict = true;
     hf_gc_evidence_release(&evidence);
     hf_gc_target_free(runs.target);

@@ -6,7 +6,6 @@
 #include "daemon/tasks/runner.h"
 #include "gc/formats/ha_files.h"
 #include "loop/background.h"
-#include "maintenance/executor/retirement_note.h"
 #include "store/catalog_deletion.h"
 #include "store/clusters.h"
 #include "store/value.h"
@@ -95,16 +94,6 @@ static bool job_read(struct hf_keyspace ks, const struct hf_cluster_ref *set, co
     return exists;
 }
 
-static uint64_t retired_keep_ms(struct hf_keyspace ks, const char *cluster, const char *trash)
-{
-    struct hf_bytes text;
-
-    if (!hf_deletion_files_of_entry(ks, cluster, trash, &text))
-        return 0;
-    json_auto_t *note = json_loadb((const char *)text.data, text.size, 0, NULL);
-    return hf_retirement_note_keep_ms(note);
-}
-
 bool hf_held_job_read(struct hf_keyspace ks, const char *place, const char *id,
                       struct hf_held_job *out)
 {
@@ -134,7 +123,6 @@ bool hf_held_job_read(struct hf_keyspace ks, const char *place, const char *id,
     hf_ha_jar_directory(info.storage_dir, name, out->is_application ? "application" : "job", id,
                         out->directory, sizeof out->directory);
     out->registered_ms = info.registered_ms;
-    out->retired_keep_ms = trash[0] != '\0' ? retired_keep_ms(ks, cluster.path, trash) : 0;
     return true;
 }
 

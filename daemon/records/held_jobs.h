@@ -18,8 +18,6 @@ struct hf_held_job {
     /* The newest one, or "". */
     char checkpoint[HF_GC_FILES_PATH_MAX];
     uint64_t registered_ms; /* of its cluster */
-    /* Not 0: it was deleted together with its files, which every purge keeps for this time. */
-    uint64_t retired_keep_ms;
     bool is_application;
     /* The newest checkpoint has a checkpoint object. */
     bool has_object;

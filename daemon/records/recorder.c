@@ -20,7 +20,7 @@ enum {
     TICK_MS = 1000,
     LISTING_PAUSE_MIN_MS = 10 * 1000,
     LISTING_PAUSE_FACTOR = 200, /* times the CPU time of a listing */
-    /* In this time, the plugin writes its own record, a retirement moves the job's files, or a failover ends. */
+    /* In this time, the plugin writes its own record, or a failover ends. */
     DELAY_MS = 20 * 1000,
     RECHECK_MS = 3600 * 1000,
     /* A plugin up to 0.8.0 that ends the job in another store deletes all records of the job. */
@@ -78,14 +78,6 @@ static bool is_off(const struct hf_recorder *r)
 {
     return strcmp(r->table.service->config->gc_policy, "off") == 0 &&
            !HF_MUTANT(rehearsal_writes_records);
-}
-
-/* A retirement moves the record to the storage's trash. The job needs a new one only if trash.keep has been raised since. */
-static bool is_covered_by_note(const struct hf_recorder *r, const struct hf_held_job *held)
-{
-    return held->retired_keep_ms != 0 &&
-           (held->retired_keep_ms >= r->table.service->config->trash_keep ||
-            HF_MUTANT(daemon_ignores_raised_trash_keep));
 }
 
 static void text_replace(char **text, const char *value)
@@ -214,9 +206,8 @@ static void order_send(struct hf_run *run, struct hf_bytes graph)
         .action = attempt->action,
         .job = {.directory = job->directory != NULL ? job->directory : "",
                 .store_id = store_id,
-                .creation = is_covered_by_note(r, &attempt->held) || attempt->held.is_application
-                                ? HF_RECORD_BESIDE_FILES
-                                : HF_RECORD_IF_SAFE,
+                .creation =
+                    attempt->held.is_application ? HF_RECORD_BESIDE_FILES : HF_RECORD_IF_SAFE,
                 .checkpoint = attempt->held.checkpoint,
                 .expects_directory = attempt->held.has_object || job->is_restored},
         .graph = graph,
@@ -362,8 +353,7 @@ static void job_update(struct hf_job_table *table, struct hf_tabled_job *entry,
     /* Flink deletes the record of a job that it ends. */
     if (is_read && !is_led)
         text_replace(&job->directory, held.directory);
-    const bool waits = r->has_listed ? is_led || (is_read && held.retired_keep_ms != 0)
-                                     : is_led && is_read && held.checkpoint[0] != '\0';
+    const bool waits = r->has_listed ? is_led : is_led && is_read && held.checkpoint[0] != '\0';
     job->is_checked = false;
     schedule(job, waits ? DELAY_MS : 0);
 }

@@ -419,7 +419,9 @@ static enum hf_status read_for_undo(struct hf_gc_store *store, const char *id,
 {
     enum hf_status status = hf_gc_history_read(store, id, HF_GC_SUMS, run, err);
 
-    if (run->marks.purged || run->marks.purging)
+    /* A purge also marks a run that was undone. The walk then finds the files at their paths. */
+    if ((run->marks.purged || run->marks.purging) &&
+        (!run->marks.undone || HF_MUTANT(purge_blocks_undone_run)))
         return hf_error_set(err, HF_CONFLICT,
                             "the trash of %s was %semptied, by `gc purge` or after trash.keep: "
                             "its files can be restored only from backups or object versions of "
@@ -768,13 +770,13 @@ static enum hf_status check_trash_not_needed(struct purging *p, struct walk *w)
             directories[check.own.directory_count++] = w->run.head.roots[i];
     }
     hf_concurrent_lock(&p->checking);
-    enum hf_status status =
-        hf_gc_plan_read(p->store, w->run.id, &w->run.head, check_not_needed, &check, w->err);
+    enum hf_status status = hf_retirement_check_run(&p->retirements, p->store, &w->run, w->err);
+    if (status == HF_OK)
+        status =
+            hf_gc_plan_read(p->store, w->run.id, &w->run.head, check_not_needed, &check, w->err);
     if (status == HF_OK && p->purge->not_checked[0] == '\0')
         snprintf(p->purge->not_checked, sizeof p->purge->not_checked, "%s",
                  hf_recheck_not_checked(p->is_shared_too_large ? &check.own : &p->shared));
-    if (status == HF_OK)
-        status = hf_retirement_check_run(&p->retirements, p->store, &w->run, w->err);
     hf_concurrent_unlock(&p->checking);
     hf_recheck_release(&check.own);
     return status == HF_OK ? hf_missed_claims_check(p->store, &w->run, &p->purge->unknown, w->err)

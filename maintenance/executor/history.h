@@ -122,6 +122,10 @@ struct hf_gc_purge {
     const char *uri;
     /* The user states that no unlisted job waits to start from a snapshot in the trash. */
     bool is_unclaimed;
+    /* A metadata store that the user declares lost or out of use, or NULL. */
+    const char *ended_store;
+    /* Out: a plan that is due belongs to a deletion in that store. */
+    bool has_ended_store;
     /* Out: the plans that were kept for a root that needs a file, and for one that cannot be read. */
     struct hf_gc_held needed;
     struct hf_gc_held unknown;

@@ -12,8 +12,6 @@
 
 /* NULL: the run is no retirement, or its note cannot be read. The caller owns the result. */
 json_t *hf_retirement_note_get(const struct hf_gc_store *store, const char *id);
-/* The value of trash.keep at the deletion. A corrupt note, or one of version 0.8.0 or earlier, yields the default. */
-uint64_t hf_retirement_note_keep_ms(const json_t *note);
 
 /* One purge. Set `purge`, and zero the others. */
 struct hf_retirement_check {

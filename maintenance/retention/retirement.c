@@ -2,6 +2,7 @@
 
 #include "backends/common/json_buf.h"
 #include "base/memory.h"
+#include "base/mutant.h"
 #include "base/shell_word.h"
 #include "base/text.h"
 #include "base/uri.h"
@@ -17,7 +18,6 @@
 #include "maintenance/roots/checkpoint_object.h"
 #include "maintenance/roots/distant_loans.h"
 #include "maintenance/roots/locations.h"
-#include "maintenance/roots/submission_content.h"
 #include "maintenance/storage/mounts.h"
 
 #include <inttypes.h>
@@ -200,6 +200,7 @@ static void take_root(struct hf_retirement *r, const struct hf_root *root)
         json_object_set_new(r->failsafe_jobs, root->job, json_string_nocheck(root->uri));
     if (root->state == HF_ROOT_DECLARED)
         return;
+    json_object_set_new_nocheck(r->held, root->job, json_true());
     if (root->kind == HF_ROOT_FILES && root->uri[0] != '\0')
         json_object_set_new(r->jars, root->uri, json_string(root->job));
     if (root->kind != HF_ROOT_FILES || strstr(root->uri, "/application_") == NULL)
@@ -328,6 +329,7 @@ static enum hf_status take_cluster(struct hf_retirement *r, struct hf_file_sets 
 
     r->own_roots = json_object();
     r->jobs = json_object();
+    r->held = json_object();
     r->directories = json_object();
     r->jars = json_object();
     r->objects = json_object();
@@ -347,6 +349,7 @@ void hf_retirement_release(struct hf_retirement *r)
 {
     json_decref(r->own_roots);
     json_decref(r->jobs);
+    json_decref(r->held);
     json_decref(r->directories);
     json_decref(r->jars);
     json_decref(r->objects);
@@ -389,35 +392,14 @@ struct ha_listing {
     const char *job;
 };
 
-static bool has_checkpoint(const struct hf_retirement *r, const char *job)
+/* The record protects the job's restore path, and the files that a partial undo restores, from the cleanups of other daemons. The
+ * daemon removes it when the trash entry expires. */
+static bool is_record_of_held_job(const struct ha_listing *l, const char *name)
 {
-    const char *uri;
-    json_t *directory;
-
-    json_object_foreach(r->directories, uri, directory)
-    {
-        if (strcmp(hf_json_text(directory, "job"), job) == 0 &&
-            json_object_get(directory, "retains") != NULL)
-            return true;
-    }
-    return false;
-}
-
-/* The restore path of a job without a checkpoint is not moved to the trash, and only the job's submission record keeps it in the
- * cleanups of other daemons. The daemon removes that record when the trash entry expires. */
-static bool is_needed_for_undo(const struct ha_listing *l, const char *name)
-{
-    const struct hf_retirement *r = l->retirement;
-    hf_auto_buf struct hf_buf content = HF_BUF(HF_SUBMISSION_RECORD_MAX);
-    char uri[HF_GC_FILES_PATH_MAX];
-    struct hf_error ignored;
-
-    if (hf_submission_record_of(HF_BYTES_OF_STRING(name), &r->stores) != HF_OWN_RECORD ||
-        has_checkpoint(r, l->job))
-        return false;
-    return hf_gc_path_in(uri, &ignored, l->set->uri, name) != HF_OK ||
-           hf_files_by_uri_read(r->storages, uri, &content, &ignored) != HF_OK ||
-           !hf_submission_record_parse(hf_buf_bytes(&content), uri, sizeof uri) || uri[0] != '\0';
+    return hf_submission_record_of(HF_BYTES_OF_STRING(name), &l->retirement->stores) ==
+               HF_OWN_RECORD &&
+           json_object_get(l->retirement->held, l->job) != NULL &&
+           !HF_MUTANT(retirement_moves_the_record);
 }
 
 static enum hf_status on_ha_file(void *arg, const struct hf_gc_entry *entry)
@@ -436,7 +418,7 @@ static enum hf_status on_ha_file(void *arg, const struct hf_gc_entry *entry)
                                               &l->retirement->stores) == HF_NO_RECORD)
         json_object_set_new_nocheck(l->jars, entry->path,
                                     json_integer((json_int_t)entry->modified_ms));
-    if (!is_needed_for_undo(l, entry->path))
+    if (!is_record_of_held_job(l, entry->path))
         hf_file_set_add(l->sets, l->set, entry);
     return HF_OK;
 }

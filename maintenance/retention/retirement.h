@@ -35,6 +35,7 @@ struct hf_retirement {
     /* Private; filled by the first plan. */
     json_t *own_roots;
     json_t *jobs;          /* by ID: why all its files are kept, or "" */
+    json_t *held;          /* by ID: the jobs and applications that have not ended */
     json_t *directories;   /* by URI: {job, recorded: [checkpoint IDs], retains, kept} */
     json_t *jars;          /* by URI: the job or application */
     json_t *objects;       /* by name */

@@ -146,7 +146,8 @@ void hf_roots_reduce_to_ha_files(struct hf_roots *roots)
     struct hf_roots reduced = *roots;
 
     reduced.at = NULL;
-    reduced.count = 0;
+    reduced.retirements = NULL;
+    reduced.count = reduced.retirement_count = 0;
     for (size_t i = 0; i < roots->count; i++) {
         struct hf_root root = roots->at[i];
         if (root.kind != HF_ROOT_HANDLE && root.kind != HF_ROOT_FILES) {

@@ -348,6 +348,7 @@ UNPROVEN = {
     **{("gc purge", option): "it matters only if a job may need a file in the trash; see tests/deletion/test_trash.py" for option in ("kubernetes", "unrelated")},
     **{(name, "storage"): "it matters only for a claim from another storage root; see tests/deletion/test_contexts.py"
        for name in ("gc plan", "gc purge", "gc run", "prune", "usage")},
+    ("gc purge", "ended-store"): "it matters only for the trash of a deletion in another store; see tests/deletion/test_retirement_purges.py",
     ("gc purge", "unclaimed"): "it matters only if an unlisted job has only JARs; see tests/deletion/test_waiting_jobs.py",
     **{(name, "unclaimed"): "it matters only if an ended job's last checkpoint has vanished; see tests/deletion/test_evidence.py" for name in ("gc plan", "gc run")},
     **{(name, "flink-conf"): "it matters only for a store in a bucket; see tests/contract/test_existing_access.py" for name in ("store copy", "restore")},

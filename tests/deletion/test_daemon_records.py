@@ -355,7 +355,7 @@ class DaemonRecords(WithRecords):
             self.jar("blue", f"job_{JOB_A}")
             self.assertEqual((self.wait_for_records()["failing"], self.restore_paths()), (0, [""]))
 
-    def test_a_retirement_removes_the_record_and_can_be_undone(self):
+    def test_a_retirement_leaves_the_record_and_can_be_undone(self):
         for storage in STORAGES[:2]:
             self.sandbox.reset({}, **storage)
             jar = self.jar("blue", f"job_{JOB_A}")
@@ -364,7 +364,8 @@ class DaemonRecords(WithRecords):
             (record,) = self.records()
             retirement = self.prepare("clusters", "delete", "blue", "--with-files", "--yes")
             self.wait_for_records()
-            self.assertEqual(self.records(), [])
+            self.assertEqual(self.records(), [record])
+            self.assert_deleted(jar)
             self.prepare("undo", self.undo_id(retirement), "--yes")
             self.wait_for_records()
             self.assert_exist(jar)

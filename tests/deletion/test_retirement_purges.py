@@ -3,13 +3,11 @@ import glob
 import itertools
 import json
 import os
-import re
-import shutil
 from pathlib import Path
 
 from tests.deletion.clock import DAY
 from tests.deletion.sandbox import CRON
-from tests.deletion.scenario import JOB_A
+from tests.deletion.scenario import JOB_A, PluginJob
 from tests.deletion.storage import read
 from tests.deletion.test_retired_files import WithFiles
 
@@ -26,6 +24,7 @@ class RetirementPurges(WithFiles):
         self.reset(in_bucket=in_bucket)
         self.use_store("store", settings)
         self.cluster()
+        self.daemon.run_timers(21, rounds=2)
         self.before = self.user_files()
         self.deletion = self.undo_id(self.prepare(*self.line()))
         self.storage.snapshot()
@@ -51,26 +50,43 @@ class RetirementPurges(WithFiles):
     def marks(self):
         return glob.glob(f"{self.storage.root}/**/.holdfast/plans/*/retirement", recursive=True)
 
-    def test_a_purge_without_the_daemon_waits_until_the_deletion_has_expired(self):
-        for in_bucket, sources, is_undone in itertools.product((False, True), ((), ("--holdfast",)), (True, False)):
-            self.retire(MONTH, in_bucket)
+    def restore(self):
+        self.prepare("backup", f"{self.sandbox.work}/backup")
+        self.prepare("restore", f"{self.sandbox.work}/backup", "--to", f"file://{self.sandbox.work}/restored")
+
+    def run_id(self):
+        return json.loads(read(self.marks()[0]))["run"]
+
+    def test_a_purge_needs_the_daemon_of_the_deletion_at_any_age(self):
+        for in_bucket, sources in itertools.product((False, True), ((), ("--holdfast",))):
+            self.retire(in_bucket=in_bucket)
             self.use_store("other")
             self.assertEqual(self.codes("--older-than", "0s", *sources), [8] * 3, self.explain(""))
             self.clock.advance(wall=29 * DAY)
             self.assertEqual(self.codes(*sources), [8] * 3, self.explain(""))
-            if is_undone:
-                self.use_store("store", MONTH)
-                self.undo()
-            else:
-                self.clock.advance(wall=2 * DAY)
-                self.assertEqual((self.codes(*sources), self.in_trash()), ([0] * 3, []), self.explain(""))
+            self.use_store("store", MONTH)
+            self.undo()
+
+    def test_a_cluster_without_an_unfinished_job_is_kept_too(self):
+        self.use_store("store", MONTH)
+        job = PluginJob(self, "orders", JOB_A, self.cp1)
+        job.complete(1, [job.shared_file()])
+        job.cancel()
+        job.suspend()
+        self.clock.advance(wall=1)
+        self.before = self.user_files()
+        self.deletion = self.undo_id(self.prepare("clusters", "delete", "orders", "--with-files"))
+        self.storage.snapshot()
+        self.clock.advance(wall=8 * DAY)
+        self.refused(5, self.deletion, "prune", self.uri(self.storage.root), "--holdfast")
+        self.undo()
 
     def test_prune_and_a_purge_of_the_run_wait_too(self):
         self.retire(MONTH)
         self.use_store("other")
         self.clock.advance(wall=8 * DAY)
-        self.refused(8, "may be undone until", "gc", "purge", json.loads(read(self.marks()[0]))["run"], "--folder", self.mirror)
-        self.refused(8, "may be undone until", "prune", self.uri(self.storage.root), "--holdfast")
+        self.refused(8, "--ended-store", "gc", "purge", self.run_id(), "--folder", self.mirror)
+        self.refused(8, "--ended-store", "prune", self.uri(self.storage.root), "--holdfast")
         self.use_store("store", MONTH)
         self.undo()
 
@@ -92,8 +108,7 @@ class RetirementPurges(WithFiles):
 
     def test_a_restored_store_keeps_the_files_of_its_copy_of_the_deletion(self):
         self.retire()
-        self.prepare("backup", f"{self.sandbox.work}/backup")
-        self.prepare("restore", f"{self.sandbox.work}/backup", "--to", f"file://{self.sandbox.work}/restored")
+        self.restore()
         self.use_store("restored", MONTH)
         self.clock.advance(wall=8 * DAY)
         self.assertEqual(self.codes("--holdfast"), [5] * 3, self.explain(""))
@@ -105,61 +120,86 @@ class RetirementPurges(WithFiles):
         self.expire()
         self.assertEqual((self.codes("--holdfast"), self.in_trash()), ([0] * 3, []), self.explain(""))
 
-    def test_a_higher_trash_keep_protects_the_files_from_a_purge_without_the_daemon(self):
-        for in_bucket, is_undone in itertools.product((False, True), (True, False)):
+    def test_a_purge_on_the_original_daemon_keeps_the_files_for_a_restored_store(self):
+        for in_bucket in False, True:
             self.retire(in_bucket=in_bucket)
-            self.use_store("store", MONTH)
-            self.clock.advance(wall=8 * DAY)
-            self.assertEqual(self.codes(), [8] * 3, self.explain(""))
-            if is_undone:
-                self.undo()
-            else:
-                self.clock.advance(wall=22 * DAY)
-                self.expire()
-                self.daemon.run_timers(21, rounds=2)
-                self.assertEqual((self.codes(), self.in_trash()), ([0] * 3, []), self.explain(""))
+            self.restore()
+            self.use_store("restored", MONTH)
+            self.use_store("store")
+            self.expire()
+            self.assertEqual(self.codes("--holdfast"), [8] * 3, self.explain(""))
+            self.use_store("restored", MONTH)
+            self.undo()
 
-    def test_a_purge_of_the_mirror_needs_the_daemon_if_the_records_are_not_mounted(self):
+    def test_a_new_deployment_on_another_daemon_does_not_keep_the_mirror(self):
         self.retire()
+        self.use_store("other")
+        self.storage.write(self.own_jar + "-new", b"a jar")
+        PluginJob(self, "orders", JOB_A, self.cp2).suspend()
+        self.daemon.run_timers(21, rounds=2)
+        self.use_store("store")
         self.expire()
-        shutil.rmtree(self.storage.ha_directory)
-        result = self.attempt("gc", "purge", "--folder", self.mirror, user=CRON)
-        self.assertEqual((result.code, "/ha/orders/blob" in result.output), (8, True), self.explain(""))
-        self.prepare("gc", "purge", "--folder", self.mirror, "--holdfast")
+        self.assertEqual(self.codes("--holdfast")[2], 0, self.explain(""))
 
-    def test_a_note_of_an_older_version_counts_for_seven_days(self):
+    def test_the_advice_for_a_lost_store_frees_the_space(self):
         self.retire()
-        for mark in self.marks():
-            Path(mark).write_text(json.dumps({key: json.loads(read(mark))[key] for key in ("trash", "run", "directories")}), "utf-8")
+        lost = self.daemon.get("/v1/status")["store_id"]
+        self.restore()
+        self.use_store("restored")
+        self.prepare("gc", "run", "--ha-folder", self.storage.ha_directory, "--holdfast", "--ended-store", lost)
+        self.storage.snapshot()
+        self.assertEqual(self.codes("--holdfast", "--ended-store", lost, "--older-than", "0s"), [5] * 3, self.explain(""))
+        self.expire()
+        self.assertIn(f"--ended-store {lost}", self.purges("--holdfast")[0].output)
+        self.assertEqual(self.codes("--holdfast", "--ended-store", "5" * 32), [8] * 3, self.explain(""))
+        self.assertEqual(self.codes("--holdfast", "--ended-store", lost[:8]), [2] * 3, self.explain(""))
+        self.assertEqual((self.codes("--holdfast", "--ended-store", lost), self.in_trash()), ([0] * 3, []), self.explain(""))
+
+    def test_another_daemon_keeps_the_checkpoints_that_a_partial_undo_has_restored(self):
+        self.retire({"trash.keep": "90d"})
+        self.prepare("undo", self.run_id(), "--folder", self.cp1)
         self.storage.snapshot()
         self.use_store("other")
-        self.clock.advance(wall=6 * DAY)
-        self.assertEqual(self.codes("--older-than", "0s", "--holdfast"), [8] * 3, self.explain(""))
-        self.clock.advance(wall=2 * DAY)
-        self.assertEqual((self.codes("--holdfast"), self.in_trash()), ([0] * 3, []), self.explain(""))
+        self.clock.advance(wall=40 * DAY)
+        self.holdfast("prune", self.uri(self.storage.root), "--holdfast", "--older-than", "30d", "--yes")
+        self.assert_intact(self.retained)
 
-    def test_a_corrupt_note_keeps_the_trash_and_the_advice_for_a_lost_store_releases_it(self):
+    def test_a_purge_after_a_partial_undo_does_not_block_the_undo(self):
+        for directory in "cp1", "mirror/default":
+            self.retire()
+            self.prepare("undo", self.run_id(), "--folder", f"{self.storage.root}/{directory}")
+            self.storage.snapshot()
+            self.assertEqual(sorted(self.codes("--holdfast", "--older-than", "0s")), [0, 5, 5], self.explain(""))
+            self.undo()
+
+    def test_the_cluster_is_restored_if_an_older_version_has_purged_the_mirror(self):
         self.retire()
-        self.use_store("other")
-        files, line = self.in_trash(), ("gc", "purge", "--folder", self.mirror, "--older-than", "0s", "--holdfast")
-        mark = re.search(r"delete (\S+/retirement)", self.holdfast(*line).output)[1]
-        Path(mark).write_text("{", "utf-8")
-        self.storage.snapshot()
-        self.refused(8, mark, *line)
-        self.assertEqual(self.in_trash(), files)
-        os.remove(mark)
-        self.prepare(*line)
-        self.assertEqual(self.in_trash(), [each for each in files if not each.startswith(self.mirror)])
+        os.remove(next(each for each in self.marks() if each.startswith(self.mirror)))
+        self.assertEqual(self.codes("--holdfast", "--older-than", "0s"), [5, 5, 0], self.explain(""))
+        self.assertEqual((self.holdfast("undo", self.deletion).code, list(self.daemon.jobs("orders"))), (10, [JOB_A]), self.explain(""))
+        self.assert_intact(self.retained)
 
-    def test_a_store_from_before_the_deletion_keeps_the_jar_of_its_job(self):
+    def test_a_corrupt_note_or_one_of_an_older_version_counts_for_seven_days(self):
+        for is_corrupt in False, True:
+            self.retire()
+            for mark in self.marks():
+                Path(mark).write_text("{" if is_corrupt else json.dumps({key: json.loads(read(mark))[key] for key in ("trash", "run", "directories")}), "utf-8")
+            self.storage.snapshot()
+            self.clock.advance(wall=6 * DAY)
+            self.assertEqual(self.codes("--older-than", "0s"), [8] * 3, self.explain(""))
+            self.expire()
+            self.daemon.run_timers(21, rounds=2)
+            self.assertEqual((self.codes(), self.in_trash()), ([0] * 3, []), self.explain(""))
+
+    def test_a_store_from_before_a_prune_keeps_the_jar_of_its_job(self):
         self.use_store("store")
         self.cluster()
-        self.prepare("backup", f"{self.sandbox.work}/backup")
-        self.prepare(*self.line())
-        self.prepare("restore", f"{self.sandbox.work}/backup", "--to", f"file://{self.sandbox.work}/restored")
-        self.use_store("restored")
-        self.assertTrue(glob.glob(f"{self.storage.ha_directory}/orders/blob/job_{JOB_A}/blob_holdfast-*"))
-        self.use_store("store")
+        self.restore()
+        self.prepare("clusters", "delete", "orders")
         self.expire()
-        self.assertEqual(self.codes("--holdfast")[:2], [8, 8], self.explain(""))
+        self.prepare("gc", "run", "--ha-folder", self.storage.ha_directory, "--holdfast", "--sole")
+        self.assert_deleted(self.own_jar)
+        self.use_store("restored")
+        self.use_store("store")
+        self.assertEqual(self.codes("--holdfast", "--older-than", "0s")[1], 8, self.explain(""))
         self.assertIn(os.path.basename(self.own_jar), map(os.path.basename, self.in_trash()))
