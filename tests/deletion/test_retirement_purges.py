@@ -44,7 +44,7 @@ class RetirementPurges(WithFiles):
         return [path for path in self.storage.snapshot() if "/.holdfast/trash/" in path]
 
     def undo(self):
-        self.prepare("undo", self.deletion)
+        self.assertEqual(self.holdfast("undo", self.deletion).code, 0, self.explain("the undo failed"))
         self.assertEqual(self.user_files(), self.before)
 
     def marks(self):
@@ -78,7 +78,10 @@ class RetirementPurges(WithFiles):
         self.deletion = self.undo_id(self.prepare("clusters", "delete", "orders", "--with-files"))
         self.storage.snapshot()
         self.clock.advance(wall=8 * DAY)
-        self.refused(5, self.deletion, "prune", self.uri(self.storage.root), "--holdfast")
+        self.refused(5, self.deletion, "gc", "purge", "--folder", self.cp1, "--holdfast")
+        self.use_store("other")
+        self.refused(8, "--ended-store", "gc", "purge", "--folder", self.cp1, "--holdfast")
+        self.use_store("store", MONTH)
         self.undo()
 
     def test_prune_and_a_purge_of_the_run_wait_too(self):

@@ -121,7 +121,7 @@ class SubmissionRecords(WithRecords):
                 self.prepare("clusters", "delete", "blue", "--with-files", "--yes")
             self.prune()
             self.assert_deleted(used + "/_metadata")
-            (self.assert_deleted if state == "retired" else self.assert_exist)(record)
+            self.assert_exist(record)
 
     def test_a_recent_record_shows_a_job_that_a_copy_of_the_store_lacks(self):
         used, unused = self.savepoints()
@@ -242,21 +242,22 @@ class SubmissionRecords(WithRecords):
             self.sandbox.reset({}, **storage)
             plain, encoded = (mock.patch.object(self.storage, "ha_directory", f"{self.storage.root}/{name}") for name in ("h ä", "h%20ä"))
             with encoded:
-                files = [self.record("blue", JOB_A, store=OTHER_STORE if has_moved else self.own_store())]
+                record = self.record("blue", JOB_A, store=OTHER_STORE if has_moved else self.own_store())
             with plain:
                 jar = self.jar("blue", f"job_{JOB_A}")
                 job = PluginJob(self, "blue", JOB_A, self.cp1)
-                files += [jar, self.commit(job) + "/_metadata", *glob.glob(f"{self.storage.ha_directory}/blue/*/*")]
+                files = [jar, self.commit(job) + "/_metadata", *glob.glob(f"{self.storage.ha_directory}/blue/*/*")]
             job.suspend()
             retirement = self.prepare("clusters", "delete", "blue", "--with-files", "--yes")
             (self.assert_exist if has_moved else self.assert_deleted)(*files)
+            self.assert_exist(record)
             self.prepare("undo", self.undo_id(retirement), "--yes")
             self.assert_exist(*files)
             if has_moved:
                 self.clock.advance(wall=2 * DAY)
                 self.prepare(*shlex.split(SUGGESTED.search(retirement.output)[1]), "--yes")
                 self.prepare("clusters", "delete", "blue", "--with-files", "--unclaimed", "--yes")
-                self.assert_deleted(*files)
+                self.assert_deleted(record, *files)
 
     def test_a_record_in_the_encoded_directory_keeps_the_checkpoint_objects_of_its_cluster(self):
         for storage in ({}, {"in_bucket": True}):
