@@ -419,8 +419,8 @@ static enum hf_status read_for_undo(struct hf_gc_store *store, const char *id,
 {
     enum hf_status status = hf_gc_history_read(store, id, HF_GC_SUMS, run, err);
 
-    /* A purge also marks a run that was undone. The walk then finds the files at their paths. */
-    if ((run->marks.purged || run->marks.purging) &&
+    /* A purge also marks a run that was undone or has no files. The walk then finds the files at their paths. */
+    if ((run->marks.purged || run->marks.purging) && (status != HF_OK || run->files > 0) &&
         (!run->marks.undone || HF_MUTANT(purge_blocks_undone_run)))
         return hf_error_set(err, HF_CONFLICT,
                             "the trash of %s was %semptied, by `gc purge` or after trash.keep: "

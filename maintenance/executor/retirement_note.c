@@ -171,7 +171,7 @@ enum hf_status hf_retirement_check_run(struct hf_retirement_check *check,
     json_auto_t *notes = json_array();
     char why[HF_ERROR_TEXT_MAX];
 
-    if (strstr(run->id, HF_RETIREMENT_SUFFIX) == NULL || run->marks.undone || run->files == 0)
+    if (strstr(run->id, HF_RETIREMENT_SUFFIX) == NULL || run->marks.undone)
         return HF_OK;
     enum hf_status status = hf_gc_plan_get_marks(store, run->id, HF_RETIREMENT_MARK, notes, err);
     const json_t *note = json_array_get(notes, 0);

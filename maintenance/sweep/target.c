@@ -6,6 +6,7 @@
 
 #include "maintenance/executor/local_place.h"
 #include "maintenance/executor/pins.h"
+#include "maintenance/executor/retirement_note.h"
 #include "maintenance/storage/confinement.h"
 #include "maintenance/storage/files_folder.h"
 #include "maintenance/storage/files_object.h"
@@ -13,6 +14,7 @@
 #include "maintenance/sweep/order.h"
 #include "maintenance/sweep/review.h"
 #include "base/memory.h"
+#include "base/mutant.h"
 #include "base/text.h"
 #include "base/uri.h"
 
@@ -155,11 +157,20 @@ static enum hf_status on_neighbour(void *arg, const struct hf_gc_entry *entry)
     return HF_OK;
 }
 
+static enum hf_status on_plan(void *arg, const struct hf_gc_entry *entry)
+{
+    bool *found = arg;
+
+    *found = *found || strstr(entry->path, HF_RETIREMENT_SUFFIX) != NULL;
+    return HF_OK;
+}
+
 enum hf_status hf_gc_target_look(const struct hf_gc_target *target, const char *root,
                                  bool *out_gone, struct hf_error *err)
 {
     struct hf_gc_files *files = target->sweep.files;
     char parent[HF_GC_FILES_PATH_MAX];
+    char plans[HF_GC_FILES_PATH_MAX];
     struct hf_gc_entry entry;
     bool found = false;
 
@@ -170,6 +181,10 @@ enum hf_status hf_gc_target_look(const struct hf_gc_target *target, const char *
     snprintf(parent, sizeof parent, "%.*s", (int)(strrchr(root, '/') - root), root);
     status =
         files->ops->list(files, parent[0] != '\0' ? parent : "/", false, on_neighbour, &found, err);
+    /* A retirement may have moved the last job's directory to the trash. */
+    if (status == HF_OK && !found && !HF_MUTANT(retired_directory_looks_unmounted) &&
+        hf_gc_path(plans, NULL, "%s/.holdfast/plans", parent) == HF_OK)
+        (void)!files->ops->list(files, plans, false, on_plan, &found, &(struct hf_error){0});
     if (status != HF_OK && status != HF_NOT_FOUND)
         return status;
     *out_gone = found;

@@ -67,9 +67,8 @@ void hf_gc_target_lend(struct hf_gc_target *target, struct hf_gc_files *bucket);
 HF_MUST_USE enum hf_status hf_gc_target_also(struct hf_gc_target *target, const char *uri,
                                              struct hf_error *err);
 
-/* Whether a job's folder has been deleted. A folder whose storage is not mounted here
- * looks deleted too. So if neither the folder nor any other job's folder beside it can
- * be seen, the answer is HF_UNAVAILABLE. */
+/* Whether a job's directory has been deleted. An unmounted storage looks the same, so the result is HF_UNAVAILABLE unless
+ * the parent directory has another job's directory or the plan of a retirement. */
 HF_MUST_USE enum hf_status hf_gc_target_look(const struct hf_gc_target *target, const char *root,
                                              bool *out_gone, struct hf_error *err);
 

@@ -5,7 +5,10 @@ import json
 import os
 from pathlib import Path
 
-from tests.deletion.clock import DAY
+from tests.deletion import flink_format
+from tests.deletion.clock import DAY, HOUR
+from tests.deletion.ha_store import Pointer
+from tests.deletion.programs import Fault
 from tests.deletion.sandbox import CRON
 from tests.deletion.scenario import JOB_A, PluginJob
 from tests.deletion.storage import read
@@ -174,6 +177,39 @@ class RetirementPurges(WithFiles):
             self.storage.snapshot()
             self.assertEqual(sorted(self.codes("--holdfast", "--older-than", "0s")), [0, 5, 5], self.explain(""))
             self.undo()
+
+    def test_a_purge_after_an_interrupted_deletion_does_not_block_the_undo(self):
+        undone = 0
+        for call in itertools.count(1, 5):
+            self.reset()
+            self.cluster()
+            self.before = self.user_files()
+            if not self.holdfast(*self.line(), fault=Fault("kill", call)).fault_hit:
+                break
+            self.storage.snapshot()
+            for self.deletion in self.trash():
+                self.assertEqual(self.codes("--holdfast", "--older-than", "0s"), [5] * 3, self.explain(""))
+                self.undo()
+                undone += 1
+        self.assertGreater(undone, 2)
+
+    def test_a_pending_discard_does_not_block_the_purge(self):
+        for policy in "off", "report":
+            self.reset(policy)
+            job, now = PluginJob(self, "orders", JOB_A, self.cp1), self.clock.now_ms()
+            for number in 1, 2:
+                checkpoint = self.uri(self.checkpoint(job.directory, number))
+                object_ = f"{self.storage.ha_directory}/orders/checkpoints_{JOB_A}/checkpoint-{number}-0123456789ab-3-0000000{number}"
+                self.storage.write(object_, flink_format.completed_checkpoint(number, checkpoint, now, True))
+                job.session.add_checkpoint(job.id, Pointer(number, checkpoint, True, object=self.uri(object_)), now, now)
+            job.suspend()
+            self.clock.advance(wall=1)
+            self.prepare("clusters", "delete", "orders", "--with-files")
+            self.storage.snapshot()
+            self.expire()
+            self.assertEqual((self.codes("--holdfast")[:2], self.in_trash()), ([0, 0], []), self.explain(""))
+            self.run_daemon_for(3 * HOUR)
+            self.assertEqual(len(self.daemon.get("/v1/roots")["roots"]), policy == "off", self.daemon.get("/v1/gc/jobs"))
 
     def test_the_cluster_is_restored_if_an_older_version_has_purged_the_mirror(self):
         self.retire()
