@@ -297,16 +297,9 @@ struct hf_roots_loader hf_cli_roots_loader(struct hf_cli *cli)
     return (struct hf_roots_loader){load, cli};
 }
 
-/* A pending discard keeps its checkpoint object only to find the files to delete, so it does not keep a trash. */
 enum hf_status hf_cli_roots_load_for_purge(struct hf_cli *cli, struct hf_roots *out)
 {
-    const enum hf_status status = load_all(cli, true, out);
-
-    for (size_t i = 0; i < out->count && !HF_MUTANT(discard_blocks_purge); i++) {
-        if (out->at[i].kind == HF_ROOT_FILES && out->at[i].uri[0] == '\0')
-            out->at[i].object = "";
-    }
-    return status;
+    return load_all(cli, true, out);
 }
 
 bool hf_cli_ha_files_load(struct hf_cli *cli, struct hf_roots *out)

@@ -31,6 +31,11 @@ struct item {
     char *cause;
 };
 
+static bool is_pending_discard(const struct hf_root *root)
+{
+    return root->kind == HF_ROOT_FILES && root->uri[0] == '\0' && root->object[0] != '\0';
+}
+
 static enum hf_status read_item(struct hf_root_reader *r, struct item *item)
 {
     struct hf_root *root = &item->root;
@@ -38,6 +43,9 @@ static enum hf_status read_item(struct hf_root_reader *r, struct item *item)
     uint64_t started_ms = 0;
 
     item->outcome = HF_ROOT_READ;
+    /* A pending discard needs its checkpoint object only to find the files to delete, so it does not keep a trash. */
+    if (r->options->is_for_trash && is_pending_discard(root) && !HF_MUTANT(discard_blocks_purge))
+        return HF_OK;
     if (root->object[0] != '\0' && hf_location_spell(HF_BYTES_OF_STRING(root->object), uri))
         hf_reference_index_add_file(r->index, root, uri);
     if (root->uri[0] == '\0' && root->kind != HF_ROOT_CHECKPOINT)
