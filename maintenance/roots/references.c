@@ -33,7 +33,8 @@ struct item {
 
 static bool is_pending_discard(const struct hf_root *root)
 {
-    return root->kind == HF_ROOT_FILES && root->uri[0] == '\0' && root->object[0] != '\0';
+    return root->kind == HF_ROOT_FILES && root->uri[0] == '\0' && root->object[0] != '\0' &&
+           !hf_root_has_checkpoint(root);
 }
 
 static enum hf_status read_item(struct hf_root_reader *r, struct item *item)
