@@ -10,7 +10,8 @@
 
 #include <string.h>
 
-/* The default of trash.keep. It applies if the note or the daemon is too old to show whether the deletion has expired. */
+/* The default of trash.keep. If the note or the daemon is too old to show whether the deletion has expired, a purge must name the
+ * run, and the run must have this age. */
 enum { DEFAULT_KEEP_MS = 7 * 24 * 3600 * 1000 };
 
 json_t *hf_retirement_note_get(const struct hf_gc_store *store, const char *id)
@@ -129,11 +130,19 @@ static bool may_be_held(const struct hf_retirement_check *check, const struct hf
     char until[32];
 
     check->purge->has_ended_store |= has_ended;
-    if ((store[0] == '\0' || (is_read && check->roots.lacks_retirements)) &&
-        hf_clock_wall_ms() < until_ms) {
+    const bool is_unknown = store[0] == '\0' || (is_read && check->roots.lacks_retirements);
+    if (is_unknown && hf_clock_wall_ms() < until_ms) {
         snprintf(why, HF_ERROR_TEXT_MAX,
                  "may be undone until %s. Repeat the command after that time",
                  hf_date_text(until_ms, "%Y-%m-%dT%H:%M:%SZ", until, sizeof until));
+        return true;
+    }
+    if (is_unknown && check->purge->id == NULL && !HF_MUTANT(purge_assumes_default_keep)) {
+        snprintf(why, HF_ERROR_TEXT_MAX,
+                 "may still be undone: its note or its daemon cannot show the expiry. If `holdfast "
+                 "undo list` on that daemon no longer shows it as 'cluster with files', run "
+                 "`holdfast gc purge %s --folder DIR`",
+                 run->id);
         return true;
     }
     if (store[0] != '\0' && !is_read && !has_ended && !HF_MUTANT(purge_ignores_unread_retirement)) {

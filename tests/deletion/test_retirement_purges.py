@@ -218,17 +218,24 @@ class RetirementPurges(WithFiles):
         self.assertEqual((self.holdfast("undo", self.deletion).code, list(self.daemon.jobs("orders"))), (10, [JOB_A]), self.explain(""))
         self.assert_intact(self.retained)
 
-    def test_a_corrupt_note_or_one_of_an_older_version_counts_for_seven_days(self):
+    def test_a_corrupt_note_or_one_of_an_older_version_is_purged_only_by_its_id(self):
         for is_corrupt in False, True:
-            self.retire()
+            self.retire(MONTH)
+            run = self.run_id()
             for mark in self.marks():
                 Path(mark).write_text("{" if is_corrupt else json.dumps({key: json.loads(read(mark))[key] for key in ("trash", "run", "directories")}), "utf-8")
             self.storage.snapshot()
             self.clock.advance(wall=6 * DAY)
-            self.assertEqual(self.codes("--older-than", "0s"), [8] * 3, self.explain(""))
+            self.assertEqual(self.codes("--older-than", "0s") + self.codes(run), [8] * 6, self.explain(""))
+            self.clock.advance(wall=2 * DAY)
+            refused = self.purges()
+            self.assertEqual([each.code for each in refused], [8] * 3, self.explain(""))
+            self.assertIn(f"`holdfast gc purge {run} --folder DIR`", refused[0].output)
+            self.assertEqual(self.codes(run, "--holdfast"), [5] * 3, self.explain(""))
+            self.clock.advance(wall=23 * DAY)
             self.expire()
             self.daemon.run_timers(21, rounds=2)
-            self.assertEqual((self.codes(), self.in_trash()), ([0] * 3, []), self.explain(""))
+            self.assertEqual((self.codes(run), self.in_trash()), ([0] * 3, []), self.explain(""))
 
     def test_a_store_from_before_a_prune_keeps_the_jar_of_its_job(self):
         self.use_store("store")
