@@ -6,6 +6,7 @@ import java.net.ServerSocket;
 import java.net.Socket;
 import java.net.URI;
 import java.nio.charset.StandardCharsets;
+import java.util.Map;
 import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 
@@ -13,6 +14,9 @@ import java.util.concurrent.ConcurrentHashMap;
 final class Cable implements AutoCloseable {
     private final ServerSocket server = new ServerSocket(0, 50, InetAddress.getLoopbackAddress());
     private final Set<Socket> clients = ConcurrentHashMap.newKeySet();
+    private final Set<Integer> acceptedPorts = ConcurrentHashMap.newKeySet();
+    /** The connections from before a repair, which may have an unread request from the time of the fault. */
+    private final Map<Socket, String> stillBlocked = new ConcurrentHashMap<>();
     private final int port;
     private volatile boolean isCut;
     /** The cable is cut when the daemon responds to a request that contains this text. */
@@ -36,7 +40,15 @@ final class Cable implements AutoCloseable {
         }
     }
 
-    void mend() {
+    /** A request that was sent before this call stays blocked. */
+    void mend() throws Exception {
+        String blocked = blocks;
+        if (blocked != null) {
+            try (Socket last = new Socket(InetAddress.getLoopbackAddress(), server.getLocalPort())) {
+                Await.until("the queued connections", () -> acceptedPorts.contains(last.getLocalPort()));
+            }
+            clients.forEach(each -> stillBlocked.put(each, blocked));
+        }
         losesResponseTo = null;
         blocks = null;
         isCut = false;
@@ -47,6 +59,7 @@ final class Cable implements AutoCloseable {
             try {
                 Socket client = server.accept();
                 clients.add(client);
+                acceptedPorts.add(client.getPort());
                 if (isCut) {
                     clients.remove(client);
                     client.close();
@@ -68,7 +81,8 @@ final class Cable implements AutoCloseable {
             for (int size; (size = from.getInputStream().read(buffer)) > 0; to.getOutputStream().write(buffer, 0, size)) {
                 String text = new String(buffer, 0, size, StandardCharsets.ISO_8859_1);
                 String lost = losesResponseTo;
-                String blocked = blocks;
+                String current = blocks;
+                String blocked = current != null ? current : stillBlocked.get(from);
                 if (isRequest && blocked != null && text.contains(blocked)) {
                     return;
                 }

@@ -295,7 +295,9 @@ class FailsafeTest {
     void daemon_confirms_a_write_that_the_storage_rejects() throws Exception {
         first.cable.blocks = "Holdfast-Fence";
         hook((operation, file) -> {
-            first.cable.mend();
+            if (operation.equals("create")) {
+                first.cable.mend();
+            }
             throw new IOException("unavailable");
         });
         assertEquals(2, first.checkpoint());
