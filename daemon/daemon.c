@@ -137,7 +137,7 @@ static enum hf_status start_replica(struct hf_daemon *d, struct hf_error *err)
     struct hf_journal_options journal;
 
     hf_journal_options_default(&journal);
-    journal.store_id = d->store.id;
+    journal.store_id = d->store.log_id;
     journal.batch_bytes_max = d->config->store_batch_bytes;
     if (d->blob->is_object_store) { /* each request is billed, and deletions share requests */
         journal.batch_interval_ms = d->config->store_batch_interval;

@@ -13,6 +13,7 @@
 
 #include "backends/common/blob_probe.h"
 #include "base/log.h"
+#include "base/mutant.h"
 #include "loop/clock.h"
 #include "store/moved.h"
 
@@ -116,6 +117,27 @@ static void moved_read(struct hf_blob_req *req, enum hf_status status)
         start_failed(s, status, "%s", req->error.text);
 }
 
+static void copy_mark_read(struct hf_blob_req *req, enum hf_status status)
+{
+    struct hf_store_start *s = req->arg;
+    struct hf_error err = {0};
+
+    status = status_of(s, status);
+    if (status != HF_OK && status != HF_NOT_FOUND) {
+        start_failed(s, status, "%s", req->error.text);
+        return;
+    }
+    s->id = s->log_id;
+    status = status == HF_OK && !HF_MUTANT(copy_has_the_id_of_its_source)
+                 ? hf_store_meta_decode(hf_buf_bytes(&req->data), &s->id, &s->made_ms, &err)
+                 : HF_OK;
+    if (status == HF_OK)
+        hf_blob_read(s->blob, &s->req, HF_MOVED_NAME, 0, 0, HF_MOVED_SIZE_MAX, moved_read);
+    else
+        start_failed(s, status, "%s in %s: %s; nothing was changed. " HF_STORE_COPY_META_ADVICE,
+                     HF_STORE_COPY_META_NAME, s->url, err.text);
+}
+
 /* Whichever replica wrote the mark, it is read next. */
 static void mark_created(struct hf_blob_req *req, enum hf_status status)
 {
@@ -156,9 +178,9 @@ static void all_listed(struct hf_blob_req *req, enum hf_status status)
     } else if (!s->may_create) {
         start_failed(s, HF_NOT_FOUND, HF_STORE_MISSING, s->url);
     } else {
-        hf_random_bytes(s->id.bytes, sizeof s->id.bytes);
+        hf_random_bytes(s->log_id.bytes, sizeof s->log_id.bytes);
         hf_buf_clear(&s->mark);
-        if (hf_store_meta_encode(&s->id, hf_clock_wall_ms(), &s->mark))
+        if (hf_store_meta_encode(&s->log_id, hf_clock_wall_ms(), &s->mark))
             hf_blob_create(s->blob, &s->req, HF_STORE_META_NAME, hf_buf_bytes(&s->mark),
                            mark_created);
         else
@@ -180,7 +202,7 @@ static void mark_read(struct hf_blob_req *req, enum hf_status status)
         start_failed(s, status, "%s", req->error.text);
         return;
     }
-    status = hf_store_meta_decode(hf_buf_bytes(&req->data), &s->id, &s->made_ms, &err);
+    status = hf_store_meta_decode(hf_buf_bytes(&req->data), &s->log_id, &s->made_ms, &err);
     if (status != HF_OK) {
         start_failed(s, status,
                      "%s in %s: %s; nothing was changed. Use another directory, restore this "
@@ -190,7 +212,7 @@ static void mark_read(struct hf_blob_req *req, enum hf_status status)
     }
     s->guard = hf_blob_guard_new(s->blob, hf_buf_bytes(&req->data));
     if (s->guard != NULL)
-        hf_blob_read(s->blob, &s->req, HF_MOVED_NAME, 0, 0, HF_MOVED_SIZE_MAX, moved_read);
+        hf_blob_read(s->blob, &s->req, HF_STORE_COPY_META_NAME, 0, 0, MARK_MAX, copy_mark_read);
     else
         start_failed(s, HF_NO_MEMORY, "no memory");
 }

@@ -1,6 +1,7 @@
 /* daemon/store_start.h: decides at the start whether the daemon may serve from this store.
  *
  *   mark    meta/store exists and can be read; or the place is empty, and the mark is written
+ *   copy    meta/copy can be read, or does not exist
  *   moved   the store has no note of a move (store/moved.h)
  *   probe   puts, reads and lists under new names behave as the log needs (backends/common/blob_probe.h)
  *   guard   a bucket refuses a second put of the mark, an old name (backends/common/blob_guard.h)
@@ -26,7 +27,8 @@ enum { HF_STORE_START_TEXT_MAX = 1024 };
 /* In the caller's memory until released. */
 struct hf_store_start {
     struct hf_id id;                     /* of the store, after HF_OK */
-    uint64_t made_ms;                    /* when it was new and empty; wall */
+    struct hf_id log_id;                 /* in its records; a copy has that of its source */
+    uint64_t made_ms;                    /* when it was created, restored or copied; wall */
     struct hf_blob_guard *guard;         /* for the log's writes: hf_replica_guard */
     char error[HF_STORE_START_TEXT_MAX]; /* after a failure: names the place and the remedy */
     bool is_not_atomic;                  /* after HF_OK: concurrent puts have both succeeded */

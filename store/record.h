@@ -99,6 +99,11 @@ HF_MUST_USE bool hf_seal_encode(const char *address, uint64_t wall_ms, struct hf
  * every record and snapshot repeats: objects copied from another store are found out by it. */
 enum { HF_STORE_VERSION = 1 };
 #define HF_STORE_META_NAME "meta/store"
+/* Only in a copy, and in the same format: the ID and the creation time that the store has for clients and
+ * cleanups, which must not mistake it for its source. Its records and snapshots keep the marker's ID. */
+#define HF_STORE_COPY_META_NAME "meta/copy"
+#define HF_STORE_COPY_META_ADVICE \
+    "Copy the store with `holdfast store copy`, which gives the copy a new ID"
 /* HF_FOREIGN: something else has this name, or a later version made the store. HF_CORRUPT. */
 HF_MUST_USE bool hf_store_meta_encode(const struct hf_id *store_id, uint64_t wall_ms,
                                       struct hf_buf *out);

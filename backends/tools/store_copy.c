@@ -7,9 +7,10 @@
  *   5. if `to` is an earlier copy that is to be updated, compare it and remove its mark
  *   6. copy each object with a create, read it back and compare the bytes
  *   7. check that the log of `from` still ends where it did in the plan
- *   8. for a move, fence `from` at the end of the log that was found before step 6; that fails if
+ *   8. give `to` its ID: that of `from` for a move, and otherwise a new one
+ *   9. for a move, fence `from` at the end of the log that was found before step 6; that fails if
  *      a daemon has written since, and until then a failure leaves `from` as it was
- *   9. copy the mark: a daemon starts only where it finds one
+ *  10. copy the mark: a daemon starts only where it finds one
  *
  * Objects up to PIECE go through SLOTS, 32 at a time; larger ones go alone, piece by piece, and are
  * compared by hash. An object that exists with the same bytes is left as it is, which is how a
@@ -247,12 +248,13 @@ static enum hf_status copy_object(struct copying *c, const char *name, uint64_t 
 
 /* ---------------------------------------------------------------------------- all of them */
 
-/* Not the probe's leftovers, nor the mark, which goes last. HF_BLOB_GUARD_FOUND_NAME speaks of the
- * old server, and would keep daemons from serving on the new one. */
+/* The two marks are written last. HF_BLOB_GUARD_FOUND_NAME describes the old server, and would keep
+ * daemons from serving on the new one. */
 static bool is_copied(const char *name)
 {
     return strncmp(name, "probe/", 6) != 0 && strcmp(name, HF_STORE_META_NAME) != 0 &&
-           strcmp(name, HF_BLOB_GUARD_FOUND_NAME) != 0; /* speaks of the old server */
+           strcmp(name, HF_STORE_COPY_META_NAME) != 0 &&
+           strcmp(name, HF_BLOB_GUARD_FOUND_NAME) != 0;
 }
 
 static bool is_fence(const struct copying *c, const char *name)
@@ -566,21 +568,33 @@ static enum hf_status check_fence(struct copying *c, struct hf_error *err)
     return hf_error_wrap(err, HF_EXISTS, "the source");
 }
 
-static enum hf_status check_and_count(struct copying *c, struct hf_error *err)
+/* Reads one of the two marks of `from`. */
+static enum hf_status read_store_id(struct copying *c, const char *name, struct hf_error *err)
 {
     struct hf_id id;
     uint64_t made_ms;
-    enum hf_status status = read_piece(c, &c->from, HF_STORE_META_NAME, 0, err);
+    const enum hf_status status = read_piece(c, &c->from, name, 0, err);
+
+    if (status != HF_OK)
+        return status;
+    c->copy->store_id[0] = '\0';
+    if (hf_store_meta_decode(hf_buf_bytes(&c->from.call.req.data), &id, &made_ms, err) == HF_OK)
+        hf_hex_encode(id.bytes, sizeof id.bytes, c->copy->store_id);
+    return HF_OK;
+}
+
+static enum hf_status check_and_count(struct copying *c, struct hf_error *err)
+{
+    enum hf_status status = read_store_id(c, HF_STORE_META_NAME, err);
 
     if (status == HF_NOT_FOUND)
         return hf_error_set(err, HF_NOT_FOUND,
                             "%.300s is not a Holdfast store: it has no " HF_STORE_META_NAME,
                             c->from.name);
-    if (status == HF_OK &&
-        hf_store_meta_decode(hf_buf_bytes(&c->from.call.req.data), &id, &made_ms, err) == HF_OK)
-        hf_hex_encode(id.bytes, sizeof id.bytes, c->copy->store_id);
     c->bytes = c->from.call.req.size;
     if (status == HF_OK)
+        status = read_store_id(c, HF_STORE_COPY_META_NAME, err);
+    if (status == HF_OK || status == HF_NOT_FOUND)
         status = check_fence(c, err);
     if (status != HF_OK)
         return status;
@@ -631,6 +645,50 @@ static enum hf_status remove_mark(struct copying *c, struct hf_error *err)
     return wait_for(c, &c->to, &c->to.call, HF_STORE_META_NAME, err);
 }
 
+/* `out` stays empty for a move of a store that is no copy. */
+static enum hf_status copy_mark_encode(struct copying *c, struct hf_buf *out, struct hf_error *err)
+{
+    struct hf_id id;
+
+    if (c->copy->moves) {
+        const enum hf_status status = read_piece(c, &c->from, HF_STORE_COPY_META_NAME, 0, err);
+        if (status != HF_OK)
+            return status == HF_NOT_FOUND ? HF_OK : status;
+        hf_buf_append(out, c->from.call.req.data.data, c->from.call.req.data.size);
+    } else {
+        hf_random_bytes(id.bytes, sizeof id.bytes);
+        (void)!hf_store_meta_encode(&id, hf_clock_wall_ms(), out);
+    }
+    return out->failed == HF_OK ? HF_OK : hf_error_set(err, HF_NO_MEMORY, "out of memory");
+}
+
+/* `to` has no mark, so no daemon uses the ID that an earlier attempt has left. */
+static enum hf_status write_store_id(struct copying *c, struct hf_error *err)
+{
+    static const char name[] = HF_STORE_COPY_META_NAME;
+    hf_auto_buf struct hf_buf mark = HF_BUF(PIECE);
+    struct side *to = &c->to;
+    enum hf_status status = copy_mark_encode(c, &mark, err);
+
+    if (status == HF_OK)
+        status = read_piece(c, to, name, 0, err);
+    if (status == HF_OK) {
+        hf_blob_remove(to->blob, &to->call.req, name, hf_blob_waited_cb);
+        status = wait_for(c, to, &to->call, name, err);
+    }
+    if (status != HF_OK && status != HF_NOT_FOUND)
+        return status;
+    if (mark.size == 0)
+        return HF_OK;
+    hf_blob_create(to->blob, &to->call.req, name, hf_buf_bytes(&mark), hf_blob_waited_cb);
+    status = wait_for(c, to, &to->call, name, err);
+    if (may_be_there(status))
+        status = read_piece(c, to, name, 0, err);
+    if (status == HF_OK && !hf_bytes_equal(hf_buf_bytes(&mark), hf_buf_bytes(&to->call.req.data)))
+        return object_judged(c, name, HF_OK, false, 0, err);
+    return status == HF_NOT_FOUND ? (err->status = HF_UNAVAILABLE) : status;
+}
+
 static enum hf_status finish_move(struct copying *c, struct hf_error *err)
 {
     enum hf_status status = hf_store_fence_set(&c->fence, hf_buf_bytes(&c->note), err);
@@ -667,6 +725,8 @@ static enum hf_status copy_all(struct copying *c, struct hf_error *err)
         status = for_each(c, &c->from, find_log_end, err);
     if (status == HF_OK)
         status = check_log_end(c, err);
+    if (status == HF_OK && !c->has_mark)
+        status = write_store_id(c, err);
     if (status != HF_OK)
         return status;
     return c->copy->moves ? finish_move(c, err) : copy_mark(c, err);

@@ -15,7 +15,8 @@ struct hf_store_copy {
     /* Settings of both sides; only those of the store count. */
     const struct hf_config *from;
     const struct hf_config *to;
-    /* Closes `from` to all daemons (store_fence.h) before a daemon can start on `to`. */
+    /* Closes `from` to all daemons (store_fence.h) before a daemon can start on `to`. Otherwise,
+     * both stores are usable, so `to` gets its own ID (HF_STORE_COPY_META_NAME). */
     bool moves;
     /* Called before each object, to show the progress; false ends the copy with HF_CANCELED. Small
      * objects go many at a time. May be NULL. */

@@ -45,7 +45,12 @@ static int print_copied(struct hf_cli *cli, const struct hf_store_copy *copy)
             "The store has moved: no daemon can use %s any more. Keep its objects until every old "
             "replica is stopped; without them, a running replica accepts writes again.\n",
             copy->from_name);
-    else if (!copy->was_moved && copy->log_fault.status == HF_OK)
+    if (copy->moves || copy->log_fault.status != HF_OK)
+        return 0;
+    if (copy->copied > 0)
+        hf_cli_print(cli->out,
+                     "The copy has a new store ID, so cleanups treat it as a restored backup.\n");
+    if (!copy->was_moved)
         hf_cli_print(cli->out,
                      "Daemons can still use the source. If the copy replaces it, repeat the "
                      "command with --move before you start a daemon.\n");
@@ -63,8 +68,8 @@ static int report_log_fault(const struct hf_cli *cli, const struct hf_store_copy
                          copy->log_fault.text);
 }
 
-/* A copy has the ID of its source, and on another server it can have the same URI. A daemon that
- * has started on that copy has a later epoch. */
+/* A moved store has the ID of its source, and on another server it can have the same URI. A daemon
+ * that has started on it has a later epoch. */
 static bool leads_on_source(const json_t *status, const struct hf_store_copy *copy)
 {
     char used[HF_CONFIG_TEXT_MAX + HF_URI_AUTHORITY_SIZE];
@@ -178,7 +183,8 @@ const struct hf_cli_command hf_command_store_copy = {
         "Stop all daemons on both stores first. The command refuses a source that is locked, "
         "that gets new log records, or that the leader behind --endpoint uses. Every object is "
         "read back and compared. After an interruption, run the same command again to resume. "
-        "Use --move if the copy replaces the source; without it, the source stays usable.",
+        "Use --move if the copy replaces the source; without it, the source stays usable, and "
+        "the copy gets a new store ID, as a restored backup does.",
     .run = run_copy,
     .options = HF_CLI_DAEMON "quiet config from to-config to move",
     .outputs = "json",

@@ -102,7 +102,6 @@ class StoreCopy(unittest.TestCase):
         code, graph, _ = daemon.call("GET", f"/v1/clusters/default/c1/graphs/{JOBS[0]}")
         assert code == 200
         found["graph"] = graph
-        found["store"] = daemon.call("GET", "/v1/status")[1]["store_id"]
         return found
 
     def bucket(self, prefix):
@@ -201,7 +200,7 @@ class StoreCopy(unittest.TestCase):
         daemon, file, acknowledged, ended = self.on_bucket({**settings, "store_snapshot__records": "10"}), self.work / "backup", [2], threading.Event()
         try:
             daemon.start()
-            manager = JobManager(daemon).wait_granted()
+            manager, original = JobManager(daemon).wait_granted(), daemon.call("GET", "/v1/status")[1]["store_id"]
 
             def commits():
                 while not ended.is_set():
@@ -234,13 +233,11 @@ class StoreCopy(unittest.TestCase):
         try:
             daemon.start()
             found = self.look(daemon)
+            self.assertNotEqual(daemon.call("GET", "/v1/status")[1]["store_id"], original)
         finally:
             self.end(daemon)
         self.assertTrue(before <= found[JOBS[5]][-1]["id"] <= after + 1, (before, found[JOBS[5]], after))
-        self.assertNotEqual(found["store"], self.seen["store"])
-        changed = {JOBS[5], "store"}
-        self.assertEqual({key: value for key, value in found.items() if key not in changed},
-                         {key: value for key, value in self.seen.items() if key not in changed})
+        self.assertEqual(found | {JOBS[5]: None}, self.seen | {JOBS[5]: None})
 
     def test_of_two_restores_into_one_place_one_is_whole(self):
         file, graph = self.work / "small", b"a small graph"

@@ -101,7 +101,7 @@ def test_a_stopped_read_only_source_is_copied_while_a_daemon_uses_another_store(
         target.objects.clear()
         with responding(200, {**status, **difference}) as endpoint:
             copy(endpoint, code=0)
-    with daemon_on(target) as moved:  # the same URI and store ID
+    with daemon_on(target) as moved:  # the same URI
         copy(url_of(moved), "--to", "s3://bucket/archive", code=0)
 
 
@@ -327,6 +327,59 @@ def test_an_earlier_copy_has_no_marker_while_it_is_updated(source, target, copy,
     assert target.objects[last] == source.objects[last] and "state/meta/store" in target.objects
 
 
+def identity(daemon):
+    with daemon:
+        status = daemon.call("GET", "/v1/status")[1]
+    return status["store_id"], status["store_made_ms"]
+
+
+def test_only_a_move_keeps_the_store_id(tmp_path):
+    def copy(source, destination, *more):
+        subprocess.run([CLI, "store", "copy", "--yes", "--from", (tmp_path / source).as_uri(), "--to", (tmp_path / destination).as_uri(), *more],
+                       check=True, timeout=BOUND_S)
+
+    def of(name):
+        return identity(Daemon(str(tmp_path / name)))
+
+    original = of("original")
+    copy("original", "copy")
+    copy("copy", "second")
+    copy("original", "moved")
+    copy("original", "moved", "--move")
+    copy("original", "moved")
+    first, second = of("copy"), of("second")
+    assert of("moved") == original
+    assert len({original[0], first[0], second[0]}) == 3 and original[1] < first[1] < second[1]
+    copy("copy", "moved-copy")
+    copy("copy", "moved-copy", "--move")
+    assert of("moved-copy") == first
+
+    (tmp_path / "moved-copy/meta/copy").write_bytes(b"corrupt")
+    code, log = Daemon(str(tmp_path / "moved-copy")).start(expect_failure=True)
+    assert code != 0 and "`holdfast store copy`" in log
+    copy("moved-copy", "repaired")
+    assert of("repaired")[0] not in (original[0], first[0])
+
+
+def test_no_daemon_starts_on_a_copy_without_its_own_id(source, target, copy, down):
+    original = identity(daemon_on(source))
+    target.fault = lambda _, request: ACCESS_DENIED if operation_of(request) == "write" and target_of(request)[1].endswith("meta/copy") else None
+    copy(down, code=8)
+    assert "state/meta/store" not in target.objects
+    target.repair()
+    copy(down, code=0)
+    assert identity(daemon_on(target))[0] != original[0]
+
+
+def test_the_leader_of_a_copy_is_detected(source, target, copy, down):
+    identity(daemon_on(source))
+    copy(down, code=0)
+    source.objects.clear()
+    source.objects.update(target.objects)
+    with daemon_on(source) as daemon:
+        assert url_of(daemon) in copy(url_of(daemon), "--to", "s3://bucket/second", code=5)
+
+
 def test_a_used_copy_keeps_its_marker(source, target, copy, down):
     commit_on(source, 1)
     copy(down, code=0)
@@ -334,7 +387,7 @@ def test_a_used_copy_keeps_its_marker(source, target, copy, down):
         pass
     commit_on(source, 2)
     before = dict(target.objects)
-    assert set(before) < set(source.objects)  # only the content differs
+    assert set(before) - {"state/meta/copy"} < set(source.objects)  # only the content differs
     for more in [], ["--move"]:
         copy(down, *more, code=5)
         assert dict(target.objects) == before and not notes(source)

@@ -261,7 +261,9 @@ def metadata_store(world: World, rng: random.Random) -> None:
             world.fail("REFUSED backup")
     if action == "backup":
         return
-    if action == "restore":
+    is_move = action == "store copy" and len(world.trace) % 2 == 0
+    has_new_id = action != "kill" and not is_move
+    if has_new_id:
         world.store_made = world.clock.now()
     before, store, expirable = Snapshot(world), world.daemon.settings["store"], daemon_retention.expirable(world)
     actor = _daemon_actor(world, action, expirable)
@@ -273,7 +275,7 @@ def metadata_store(world: World, rng: random.Random) -> None:
         world.sandbox.replicas.kill_standbys()
         world.daemon.shut_down()
         source, store = store, f"file://{world.sandbox.work}/store-{len(world.trace)}"
-        arguments = [*(["restore", backup] if action == "restore" else ["store", "copy", "--from", source]), "--to", store]
+        arguments = [*(["restore", backup] if action == "restore" else ["store", "copy", "--from", source]), "--to", store, *["--move"] * is_move]
         result = world.sandbox.run(arguments, Fault("kill", rng.randint(1, 25)) if world.has("kills") else None)
         if result.fault_hit:
             result = world.sandbox.run(arguments)  # refused if the kill came after the last write; the oracle then checks the copy
@@ -285,7 +287,7 @@ def metadata_store(world: World, rng: random.Random) -> None:
         world.known_to_daemon.clear()
     oracle.check(world, actor, before, change := Change())
     daemon_mirror.check(world, before, change)
-    if action == "restore":
+    if has_new_id:
         world.store_restored = world.clock.now()
         _record_restored_store(world)
     if is_outdated:
