@@ -297,12 +297,13 @@ static void service_recover(struct hf_service *service, struct hf_recover_query 
     hf_searches_start(d->searches, d->rpc, query);
 }
 
-static void service_submitted(struct hf_service *service, const char *cluster_path, const char *job)
+static void service_needs_record(struct hf_service *service, const char *cluster_path,
+                                 const char *job, bool is_submission)
 {
     const struct hf_daemon *d = hf_daemon_of(service);
 
     if (d->leads)
-        hf_recorder_submitted(d->recorder, cluster_path, job);
+        (is_submission ? hf_recorder_submitted : hf_recorder_used)(d->recorder, cluster_path, job);
 }
 
 static void service_commit_refused(struct hf_service *service, const char *cluster_path,
@@ -364,7 +365,7 @@ const struct hf_service_ops hf_daemon_service_ops = {
     .verify_jobs = service_verify_jobs,
     .verify = service_verify,
     .recover = service_recover,
-    .submitted = service_submitted,
+    .needs_record = service_needs_record,
     .commit_refused = service_commit_refused,
     .mirror_hold = service_mirror_hold,
     .mirror_jobs = service_mirror_jobs,

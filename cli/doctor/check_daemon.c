@@ -323,9 +323,11 @@ static void check_records(struct hf_doctor *d)
     const json_t *records = json_object_get(status, "records");
     if (records == NULL)
         hf_doctor_not_asked(d, RECORDS, "not checked: the daemon is an older version");
-    else if (strcmp(hf_cli_text(status, "policy", ""), "off") == 0)
+    else if (strcmp(hf_cli_text(status, "policy", ""), "off") == 0 &&
+             hf_json_int(records, "failing") == 0)
         hf_doctor_not_asked(d, RECORDS,
-                            "not checked: with gc.policy: off, the daemon writes no record");
+                            "not checked: with gc.policy: off, the daemon checks only the jobs "
+                            "that an older plugin runs");
     else if (hf_json_int(records, "failing") > 0)
         hf_doctor_warn(d, RECORDS,
                        "give the daemon write access to high-availability.storageDir, or name this "

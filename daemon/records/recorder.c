@@ -98,7 +98,7 @@ void hf_recorder_submitted(struct hf_recorder *r, const char *cluster_path, cons
 {
     struct hf_held_job held;
 
-    if (is_off(r) || !hf_held_job_read(state_of(r), cluster_path, id, &held))
+    if (!hf_held_job_read(state_of(r), cluster_path, id, &held))
         return;
     struct hf_tabled_job *entry = hf_job_table_find(&r->table, cluster_path, id);
     if (entry == NULL && (entry = hf_job_table_add(&r->table, cluster_path, id)) == NULL)
@@ -109,6 +109,13 @@ void hf_recorder_submitted(struct hf_recorder *r, const char *cluster_path, cons
     job->is_checked = job->is_dropped = false;
     schedule(job, 0);
     hf_queue_kick(r->table.queue);
+}
+
+void hf_recorder_used(struct hf_recorder *r, const char *cluster_path, const char *id)
+{
+    if (is_off(r) && hf_job_table_find(&r->table, cluster_path, id) == NULL &&
+        !HF_MUTANT(gc_off_records_only_submissions))
+        hf_recorder_submitted(r, cluster_path, id);
 }
 
 /* ---------------------------------------------------------------------------- an attempt */
@@ -278,7 +285,7 @@ static void absence_start(struct hf_run *run)
     struct hf_recorder *r = run->owner;
     struct recorded_job *job = job_of(run);
 
-    if (job->is_dropped && job->directory != NULL &&
+    if (job->is_dropped && job->directory != NULL && !is_off(r) &&
         (!has_other_copy(r, &job->entry.listed) || HF_MUTANT(daemon_ignores_other_copies))) {
         r->attempts[run->slot].action = HF_RECORD_REMOVE;
         order_send(run, (struct hf_bytes){0});
@@ -327,10 +334,8 @@ static void attempt_start(struct hf_run *run)
 static bool job_is_wanted(struct hf_job_table *table, const struct hf_listed_job *listed,
                           const struct hf_tabled_job *known)
 {
-    (void)table;
     (void)listed;
-    (void)known;
-    return true;
+    return known != NULL || !is_off(recorder_of(table));
 }
 
 static void job_update(struct hf_job_table *table, struct hf_tabled_job *entry,
@@ -390,7 +395,7 @@ static void recorder_tick(void *owner)
 {
     struct hf_recorder *r = owner;
 
-    if (!is_off(r) && r->lists_at <= hf_clock_now_ms())
+    if ((!is_off(r) || r->table.count > 0) && r->lists_at <= hf_clock_now_ms())
         hf_job_table_refresh(&r->table);
 }
 

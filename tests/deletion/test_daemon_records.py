@@ -42,6 +42,13 @@ class DaemonRecords(WithRecords):
         self.use_store(name, **settings)
         self.storage.snapshot()
 
+    def copy(self, name="copied", **settings):
+        self.daemon.flush()
+        self.daemon.shut_down()
+        self.prepare("store", "copy", "--from", f"file://{self.sandbox.work}/store", "--to", f"file://{self.sandbox.work}/{name}", "--yes")
+        self.use_store(name, **settings)
+        self.storage.snapshot()
+
     def stopped_job(self):
         jar = self.jar("blue", f"job_{JOB_A}")
         job = self.submit()
@@ -62,6 +69,39 @@ class DaemonRecords(WithRecords):
             self.prune()
             self.assert_intact(checkpoint)
             self.assert_exist(jar)
+
+    def test_a_store_and_its_copy_keep_the_jobs_of_each_other(self):
+        for storage, retiring in itertools.product(STORAGES[:2], ("store", "copied")):
+            self.sandbox.reset({}, **storage)
+            jar, checkpoint = self.stopped_job()
+            self.copy()
+            self.wait_for_records()
+            self.use_store(retiring)
+            self.prepare("clusters", "delete", "blue", "--with-files", "--unclaimed", "--yes")
+            self.expire_trash()
+            self.clock.advance(wall=400 * DAY)
+            self.prune()
+            self.assert_intact(checkpoint)
+            self.assert_exist(jar)
+
+    def test_a_copy_keeps_the_restore_path_of_a_later_job_of_its_source(self):
+        used, _ = self.savepoints()
+        original = self.own_store()
+        self.stopped_job()
+        self.copy()
+        PluginJob(self, "blue", JOB_A, self.cp1, submit=False).complete(2)
+        record = self.later(lambda: self.record("blue", JOB_B, used, original))
+        self.clock.advance(wall=400 * DAY)
+        self.prune()
+        self.assert_intact(used)
+        self.assert_exist(record)
+
+    def test_a_restore_names_the_copy_that_the_backup_was_taken_from(self):
+        self.stopped_job()
+        self.copy()
+        self.prepare("backup", f"{self.sandbox.work}/backup")
+        restore = self.prepare("restore", f"{self.sandbox.work}/backup", "--to", f"file://{self.sandbox.work}/restored")
+        self.assertEqual(restore.output.split()[-1], self.own_store())
 
     def set_aside(self, how):
         if how == "quarantine":
@@ -196,11 +236,48 @@ class DaemonRecords(WithRecords):
         self.assertEqual(self.records(), [])
 
     def test_a_rehearsal_writes_nothing(self):
-        self.stopped_job()
-        before = self.storage.snapshot()
-        self.restore(**{"gc.policy": "off"})
-        self.assertEqual(self.wait_for_records(), {"listed": False, "working": False, "pending": 0, "failing": 0, "error": None})
-        self.assertEqual(self.storage.snapshot(), before)
+        for start in self.restore, self.copy:
+            self.sandbox.reset({})
+            self.stopped_job()
+            PluginJob(self, "green", JOB_B, self.cp2)
+            self.wait_for_records()
+            before = self.storage.snapshot()
+            start(**{"gc.policy": "off"})
+            self.assertEqual(self.wait_for_records(), {"listed": False, "working": False, "pending": 0, "failing": 0, "error": None})
+            self.assertEqual(self.storage.snapshot(), before)
+
+    def test_a_daemon_without_garbage_collection_records_the_jobs_of_an_old_plugin(self):
+        old = {"User-Agent": "holdfast-flink"}
+        for storage, use in zip(STORAGES, ("submission", "recovery", "checkpoint")):
+            self.sandbox.reset({"gc.policy": "off"}, **storage)
+            used, unused = self.savepoints()
+            self.jar("blue", f"job_{JOB_A}")
+            job = self.submit(used, agent=old["User-Agent"] if use == "submission" else None)
+            if use == "recovery":
+                job.session.call("GET", f"/graphs/{JOB_A}", None, old)
+            if use == "checkpoint":
+                commit = {"id": 1, "pointer": self.uri(self.checkpoint(job.directory, 1)), "started_ms": 1, "completed_ms": 2, "size": 1, "num_retained": 1,
+                          "discarded": [], "properties": {"type": "CHECKPOINT"}}
+                self.assertTrue(job.session.call("POST", f"/jobs/{JOB_A}/checkpoints", commit, old))
+            self.daemon.run_timers(0)
+            self.assertEqual(self.restore_paths(), [self.uri(used)], use)
+            job.suspend()
+            self.use_store("second-store")
+            self.clock.advance(wall=400 * DAY)
+            self.prune()
+            self.assert_intact(used)
+            self.assert_deleted(unused + "/_metadata")
+
+    def test_a_daemon_without_garbage_collection_removes_no_record_and_leaves_other_jobs_alone(self):
+        self.sandbox.reset({"gc.policy": "off"})
+        for job_id, agent in (JOB_A, "holdfast-flink"), (JOB_B, "holdfast-flink (submission-records)"):
+            self.jar("blue", f"job_{job_id}")
+            self.submit(job_id=job_id, agent=agent).suspend()
+        self.wait_for_records()
+        (record,) = self.records("*")
+        self.prepare("jobs", "delete", "blue", JOB_A, "--yes")
+        self.expire_trash()
+        self.assertEqual(self.records("*"), [record])
 
     def test_an_ended_store_keeps_its_record_of_a_job_that_the_backup_lacks(self):
         jar, checkpoint = self.stopped_job()

@@ -551,7 +551,8 @@ class Daemons(DoctorTest):
             with Fake({"GET /v1/status": (200, self.status), "GET /v1/gc": (200, gc)}) as daemon:
                 return self.doctor("--only", "daemon.records", "--endpoint", daemon.url)
         self.fine(look(failing=0), "daemon.records")
-        self.bad(look(failing=2, error="a cause"), "daemon.records", "a cause", "WARN")
+        for policy in "report", "off":
+            self.bad(look(policy, failing=2, error="a cause"), "daemon.records", "a cause", "WARN")
         for found in look(), look(pending=1), look(listed=False), look("off", failing=0):
             self.assertEqual(found.states("daemon.records"), {"SKIPPED"})
 

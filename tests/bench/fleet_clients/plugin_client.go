@@ -124,6 +124,7 @@ func (c *client) leave(failed string, body []byte) {
 }
 
 func (c *client) send(conn *connection, r request, deadline time.Time) *http.Response {
+	r.headers += "User-Agent: holdfast-flink (submission-records)\r\n"
 	if *secure {
 		r.headers += "Authorization: Bearer " + c.token() + "\r\n"
 	}
