@@ -68,6 +68,7 @@ struct copying {
     struct side to;
     uint64_t present;            /* objects that `to` had at the start, without the mark */
     bool has_mark;               /* `to` has one */
+    uint64_t copied_ms;          /* when `from` was created as a copy; 0: it is none */
     char witness[48];            /* the name of the test object in `to`; "": there is none */
     struct hf_store_fence fence; /* of `from` */
     struct hf_buf note;          /* of a move to `to` */
@@ -578,9 +579,33 @@ static enum hf_status read_store_id(struct copying *c, const char *name, struct 
     if (status != HF_OK)
         return status;
     c->copy->store_id[0] = '\0';
-    if (hf_store_meta_decode(hf_buf_bytes(&c->from.call.req.data), &id, &made_ms, err) == HF_OK)
+    if (hf_store_meta_decode(hf_buf_bytes(&c->from.call.req.data), &id, &made_ms, err) == HF_OK) {
         hf_hex_encode(id.bytes, sizeof id.bytes, c->copy->store_id);
+        c->copied_ms = strcmp(name, HF_STORE_COPY_META_NAME) == 0 ? made_ms : 0;
+    }
     return HF_OK;
+}
+
+/* The source of a copy has only objects that the copy has too, so it looks like an earlier copy of it. */
+static enum hf_status check_direction(struct copying *c, struct hf_error *err)
+{
+    struct hf_id id;
+    uint64_t made_ms = 0;
+
+    if (!c->has_mark || c->copied_ms == 0)
+        return HF_OK;
+    enum hf_status status = read_piece(c, &c->to, HF_STORE_COPY_META_NAME, 0, err);
+    if (status == HF_OK)
+        (void)!hf_store_meta_decode(hf_buf_bytes(&c->to.call.req.data), &id, &made_ms, err);
+    else if (status != HF_NOT_FOUND)
+        return status;
+    return made_ms >= c->copied_ms
+               ? HF_OK
+               : hf_error_set(err, HF_EXISTS,
+                              "%.200s contains a store that is older than the copy %.200s, and may "
+                              "be its source; "
+                              "check the order of the two stores, or choose an empty destination",
+                              c->to.name, c->from.name);
 }
 
 static enum hf_status check_and_count(struct copying *c, struct hf_error *err)
@@ -602,6 +627,8 @@ static enum hf_status check_and_count(struct copying *c, struct hf_error *err)
     c->has_mark = status == HF_OK;
     if (status == HF_OK || status == HF_NOT_FOUND)
         status = check_same_uri(c, err);
+    if (status == HF_OK)
+        status = check_direction(c, err);
     if (status == HF_OK)
         status = check_destination(c, err);
     if (status == HF_OK)

@@ -6,6 +6,7 @@
 #include "cli/common/output.h"
 #include "cli/common/settings.h"
 #include "cli/service/backup_contents.h"
+#include "cli/service/new_store.h"
 
 #include <inttypes.h>
 
@@ -47,18 +48,11 @@ static int print_restored(struct hf_cli *cli, const struct hf_config *to,
         hf_cli_print(cli->out, "Also restored %" PRIu64 " znode(s).\n", counts->nodes);
     char original[2 * HF_ID_SIZE + 1];
     hf_hex_encode(backup->head.store_id.bytes, HF_ID_SIZE, original);
-    hf_cli_print(
-        cli->out,
-        "The store lacks all later changes: newer checkpoints, new jobs and job results.\n"
-        "A JobManager that connects restarts the listed jobs. Review the jobs first, as\n"
-        "described in docs/guides/back-up-and-restore.md.\n"
-        "If the original daemon still runs, its cleanups cannot see this store's jobs\n"
-        "until a daemon on this store has written their submission records. `holdfast gc\n"
-        "status` shows the records that it cannot write.\n"
-        "If the original store is lost or out of use, start the daemon, and then remove the\n"
-        "original's records from each high-availability.storageDir:\n"
-        "  holdfast gc run --ha-folder DIR --holdfast --ended-store %s\n",
-        original);
+    hf_cli_print(cli->out,
+                 "The store lacks all later changes: newer checkpoints, new jobs and job results.\n"
+                 "A JobManager that connects restarts the listed jobs. Review the jobs first, as\n"
+                 "described in docs/guides/back-up-and-restore.md.\n");
+    hf_print_new_store_advice(cli, original);
     return 0;
 }
 

@@ -8,6 +8,7 @@
 #include "cli/common/confirm.h"
 #include "cli/common/output.h"
 #include "cli/common/settings.h"
+#include "cli/service/new_store.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -47,13 +48,15 @@ static int print_copied(struct hf_cli *cli, const struct hf_store_copy *copy)
             copy->from_name);
     if (copy->moves || copy->log_fault.status != HF_OK)
         return 0;
-    if (copy->copied > 0)
-        hf_cli_print(cli->out,
-                     "The copy has a new store ID, so cleanups treat it as a restored backup.\n");
     if (!copy->was_moved)
         hf_cli_print(cli->out,
                      "Daemons can still use the source. If the copy replaces it, repeat the "
                      "command with --move before you start a daemon.\n");
+    if (copy->copied > 0) {
+        hf_cli_print(cli->out,
+                     "The copy has a new store ID, so cleanups treat it as a restored backup.\n");
+        hf_print_new_store_advice(cli, copy->store_id[0] != '\0' ? copy->store_id : "ID");
+    }
     return 0;
 }
 
@@ -182,7 +185,8 @@ const struct hf_cli_command hf_command_store_copy = {
     .description =
         "Stop all daemons on both stores first. The command refuses a source that is locked, "
         "that gets new log records, or that the leader behind --endpoint uses. Every object is "
-        "read back and compared. After an interruption, run the same command again to resume. "
+        "read back and compared. After an interruption, run the same command again to resume. It "
+        "also updates an earlier copy that no daemon has used. "
         "Use --move if the copy replaces the source; without it, the source stays usable, and "
         "the copy gets a new store ID, as a restored backup does.",
     .run = run_copy,

@@ -361,6 +361,23 @@ def test_only_a_move_keeps_the_store_id(tmp_path):
     assert of("repaired")[0] not in (original[0], first[0])
 
 
+def test_a_copy_does_not_overwrite_its_source(tmp_path):
+    def copy(source, destination, *more):
+        return subprocess.run([CLI, "store", "copy", "--yes", "--from", (tmp_path / source).as_uri(), "--to", (tmp_path / destination).as_uri(), *more],
+                              check=False, timeout=BOUND_S).returncode
+
+    def files():
+        return {path: path.read_bytes() for path in tmp_path.glob("*/*/**/*") if path.is_file() and "/tmp/" not in str(path.relative_to(tmp_path))}
+
+    identity(Daemon(str(tmp_path / "original")))
+    assert copy("original", "first") == copy("first", "second") == 0
+    identity(Daemon(str(tmp_path / "second")))
+    before = files()
+    for source, destination in ("first", "original"), ("second", "original"), ("second", "first"):
+        assert [copy(source, destination, *more) for more in ([], ["--dry-run"], ["--move"])] == [5, 5, 5]
+    assert files() == before
+
+
 def test_no_daemon_starts_on_a_copy_without_its_own_id(source, target, copy, down):
     original = identity(daemon_on(source))
     target.fault = lambda _, request: ACCESS_DENIED if operation_of(request) == "write" and target_of(request)[1].endswith("meta/copy") else None
