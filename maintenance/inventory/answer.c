@@ -54,9 +54,10 @@ static json_t *notes_of(const struct hf_inventory_job *job, const struct hf_advi
 
     if (advice->lost_program.status != HF_OK)
         json_array_append_new(
-            notes, json_sprintf("a JobManager cannot recover the job, so it must be resubmitted "
-                                "with its JAR: %s",
-                                advice->lost_program.text));
+            notes, json_sprintf(
+                       "a JobManager cannot recover the job, so it must be resubmitted "
+                       "with its JAR: %s. If a cleanup has deleted the JAR, undo that run instead",
+                       advice->lost_program.text));
     if (s->chosen != NULL && !hf_advice_is_newest(job, advice))
         json_array_append_new(
             notes, json_string("the job repeats the output that it wrote after this checkpoint. "
