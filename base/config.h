@@ -572,8 +572,8 @@ enum {
       "Registrations of clusters without data or sessions also expire after this time.")           \
     X(CHOICE("off, report, clean", "false=off"), gc_policy, "gc.policy", "report", 1, 7,           \
       "Action for unreferenced checkpoint files. With off, the daemon also does not complete "     \
-      "recorded checkpoint deletions or remove submission records, and the files of terminated "   \
-      "jobs remain.")                                                                              \
+      "recorded checkpoint deletions, and the files of terminated jobs remain. It writes "         \
+      "submission records only if a JobManager depends on that.")                                  \
     X(MSEC, gc_grace, "gc.discard-grace", 3600 * HF_SEC, 0, 30 * HF_DAY,                           \
       "How long a JobManager has to delete a discarded checkpoint before the daemon deletes it. "  \
       "Measured on the daemon's clock from when the deletion was recorded.")                       \

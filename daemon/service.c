@@ -297,13 +297,21 @@ static void service_recover(struct hf_service *service, struct hf_recover_query 
     hf_searches_start(d->searches, d->rpc, query);
 }
 
-static void service_needs_record(struct hf_service *service, const char *cluster_path,
-                                 const char *job, bool is_submission)
+static void service_submitted(struct hf_service *service, const char *cluster_path, const char *job)
 {
     const struct hf_daemon *d = hf_daemon_of(service);
 
     if (d->leads)
-        (is_submission ? hf_recorder_submitted : hf_recorder_used)(d->recorder, cluster_path, job);
+        hf_recorder_submitted(d->recorder, cluster_path, job);
+}
+
+static void service_attached(struct hf_service *service, const struct hf_cluster_ref *cluster,
+                             bool writes_records)
+{
+    const struct hf_daemon *d = hf_daemon_of(service);
+
+    if (d->leads)
+        hf_recorder_attached(d->recorder, cluster, writes_records);
 }
 
 static void service_commit_refused(struct hf_service *service, const char *cluster_path,
@@ -365,7 +373,8 @@ const struct hf_service_ops hf_daemon_service_ops = {
     .verify_jobs = service_verify_jobs,
     .verify = service_verify,
     .recover = service_recover,
-    .needs_record = service_needs_record,
+    .submitted = service_submitted,
+    .attached = service_attached,
     .commit_refused = service_commit_refused,
     .mirror_hold = service_mirror_hold,
     .mirror_jobs = service_mirror_jobs,

@@ -2438,7 +2438,7 @@ paths:
                   requests_expected: {type: integer}
                   records:
                     type: object
-                    description: "The submission records that the daemon checks and writes. With gc.policy: off, only those of jobs that an older plugin runs."
+                    description: "The submission records that the daemon checks and writes. With gc.policy: off, it starts only when a JobManager depends on that."
                     required: [error, failing, listed, pending, working]
                     properties:
                       listed: {type: boolean, description: "The counts cover the daemon's jobs, as of a few seconds ago."}

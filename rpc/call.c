@@ -649,11 +649,3 @@ bool hf_call_is_of_plugin(const struct hf_call *call)
 {
     return call->who.role == HF_ROLE_JOBMANAGER || hf_call_agent_has(call, "holdfast-flink");
 }
-
-void hf_call_request_record(const struct hf_call *call, bool is_submission)
-{
-    if (call->service->ops->needs_record != NULL && hf_call_is_of_plugin(call) &&
-        !hf_call_agent_has(call, "submission-records"))
-        call->service->ops->needs_record(call->service, call->ref.path, call->params[2],
-                                         is_submission);
-}

@@ -203,8 +203,6 @@ bool hf_sid_parse(const char *text, struct hf_session_id *out);
 /* Whether the request comes from the CLI or another tool rather than from the plugin. */
 bool hf_call_is_of_person(const struct hf_http_exchange *req);
 bool hf_call_is_of_plugin(const struct hf_call *call);
-/* For a call about one job: see needs_record in hf_service_ops. */
-void hf_call_request_record(const struct hf_call *call, bool is_submission);
 /* Whether the client's User-Agent header contains this text. */
 bool hf_call_agent_has(const struct hf_call *call, const char *text);
 

@@ -236,9 +236,11 @@ struct hf_service_ops {
     json_t *(*verify)(struct hf_service *service, const struct hf_verify_query *query);
     /* Searches for a job's newest state; see rpc/recover.h. */
     void (*recover)(struct hf_service *service, struct hf_recover_query *query);
-    /* A plugin that writes no submission record has submitted or used the job. May be NULL. */
-    void (*needs_record)(struct hf_service *service, const char *cluster_path, const char *job,
-                         bool is_submission);
+    /* A plugin that writes no submission record has stored the job's graph. May be NULL. */
+    void (*submitted)(struct hf_service *service, const char *cluster_path, const char *job);
+    /* The plugin has opened the event stream of a session. May be NULL. */
+    void (*attached)(struct hf_service *service, const struct hf_cluster_ref *cluster,
+                     bool writes_records);
     /* A checkpoint of the job was refused, because no `folder` rule allows `uri`. May be NULL. */
     void (*commit_refused)(struct hf_service *service, const char *cluster_path, const char *job,
                            const char *uri);

@@ -57,12 +57,11 @@ static void show_head(struct hf_cli *cli, const json_t *status)
     if (hf_json_int(status, "requests_expected") > 0)
         hf_cli_print(cli->out, "about %lld storage request(s) per gc.interval\n",
                      (long long)hf_json_int(status, "requests_expected"));
-    if (records != NULL && strcmp(hf_cli_text(status, "policy", ""), "off") == 0)
-        hf_cli_print(cli->out,
-                     "submission records are checked only for the jobs that an older plugin runs, "
-                     "because gc.policy is off\n");
-    else if (json_is_false(json_object_get(records, "listed")))
-        hf_cli_print(cli->out, "submission records are not checked yet\n");
+    if (json_is_false(json_object_get(records, "listed")))
+        hf_cli_print(cli->out, "submission records are not checked%s\n",
+                     strcmp(hf_cli_text(status, "policy", ""), "off") == 0
+                         ? ", because gc.policy is off"
+                         : " yet");
     if (hf_json_int(records, "pending") > 0)
         hf_cli_print(cli->out, "%lld submission record(s) still to check\n",
                      (long long)hf_json_int(records, "pending"));

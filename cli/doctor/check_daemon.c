@@ -324,10 +324,10 @@ static void check_records(struct hf_doctor *d)
     if (records == NULL)
         hf_doctor_not_asked(d, RECORDS, "not checked: the daemon is an older version");
     else if (strcmp(hf_cli_text(status, "policy", ""), "off") == 0 &&
-             hf_json_int(records, "failing") == 0)
+             !json_is_true(json_object_get(records, "listed")))
         hf_doctor_not_asked(d, RECORDS,
-                            "not checked: with gc.policy: off, the daemon checks only the jobs "
-                            "that an older plugin runs");
+                            "not checked: gc.policy is off, and no JobManager depends on the "
+                            "daemon for its records");
     else if (hf_json_int(records, "failing") > 0)
         hf_doctor_warn(d, RECORDS,
                        "give the daemon write access to high-availability.storageDir, or name this "

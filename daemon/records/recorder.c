@@ -55,6 +55,7 @@ struct hf_recorder {
     const uint64_t *store_made_ms;
     uint64_t lists_at;
     bool has_listed;
+    bool is_needed; /* a JobManager has depended on the daemon for its records */
     struct attempt attempts[HF_RECORD_SLOTS];
 };
 
@@ -74,9 +75,11 @@ static struct hf_keyspace state_of(const struct hf_recorder *r)
     return r->table.service->ops->confirmed(r->table.service, NULL);
 }
 
+/* The records of a store that is only inspected would keep files after that store is gone. */
 static bool is_off(const struct hf_recorder *r)
 {
     return strcmp(r->table.service->config->gc_policy, "off") == 0 &&
+           (!r->is_needed || HF_MUTANT(gc_off_writes_no_records)) &&
            !HF_MUTANT(rehearsal_writes_records);
 }
 
@@ -98,7 +101,11 @@ void hf_recorder_submitted(struct hf_recorder *r, const char *cluster_path, cons
 {
     struct hf_held_job held;
 
-    if (!hf_held_job_read(state_of(r), cluster_path, id, &held))
+    const bool was_off = is_off(r);
+    r->is_needed = true;
+    if (was_off && !is_off(r))
+        hf_job_table_refresh(&r->table);
+    if (is_off(r) || !hf_held_job_read(state_of(r), cluster_path, id, &held))
         return;
     struct hf_tabled_job *entry = hf_job_table_find(&r->table, cluster_path, id);
     if (entry == NULL && (entry = hf_job_table_add(&r->table, cluster_path, id)) == NULL)
@@ -109,13 +116,6 @@ void hf_recorder_submitted(struct hf_recorder *r, const char *cluster_path, cons
     job->is_checked = job->is_dropped = false;
     schedule(job, 0);
     hf_queue_kick(r->table.queue);
-}
-
-void hf_recorder_used(struct hf_recorder *r, const char *cluster_path, const char *id)
-{
-    if (is_off(r) && hf_job_table_find(&r->table, cluster_path, id) == NULL &&
-        !HF_MUTANT(gc_off_records_only_submissions))
-        hf_recorder_submitted(r, cluster_path, id);
 }
 
 /* ---------------------------------------------------------------------------- an attempt */
@@ -285,7 +285,7 @@ static void absence_start(struct hf_run *run)
     struct hf_recorder *r = run->owner;
     struct recorded_job *job = job_of(run);
 
-    if (job->is_dropped && job->directory != NULL && !is_off(r) &&
+    if (job->is_dropped && job->directory != NULL &&
         (!has_other_copy(r, &job->entry.listed) || HF_MUTANT(daemon_ignores_other_copies))) {
         r->attempts[run->slot].action = HF_RECORD_REMOVE;
         order_send(run, (struct hf_bytes){0});
@@ -334,8 +334,10 @@ static void attempt_start(struct hf_run *run)
 static bool job_is_wanted(struct hf_job_table *table, const struct hf_listed_job *listed,
                           const struct hf_tabled_job *known)
 {
+    (void)table;
     (void)listed;
-    return known != NULL || !is_off(recorder_of(table));
+    (void)known;
+    return true;
 }
 
 static void job_update(struct hf_job_table *table, struct hf_tabled_job *entry,
@@ -358,7 +360,11 @@ static void job_update(struct hf_job_table *table, struct hf_tabled_job *entry,
     /* Flink deletes the record of a job that it ends. */
     if (is_read && !is_led)
         text_replace(&job->directory, held.directory);
-    const bool waits = r->has_listed ? is_led : is_led && is_read && held.checkpoint[0] != '\0';
+    /* A leader from before a copy of the store writes records with the ID of the source. */
+    const bool waits =
+        is_led &&
+        (leader.granted_ms >= *r->store_made_ms || HF_MUTANT(copy_waits_for_the_plugin)) &&
+        (r->has_listed || (is_read && held.checkpoint[0] != '\0'));
     job->is_checked = false;
     schedule(job, waits ? DELAY_MS : 0);
 }
@@ -395,8 +401,20 @@ static void recorder_tick(void *owner)
 {
     struct hf_recorder *r = owner;
 
-    if ((!is_off(r) || r->table.count > 0) && r->lists_at <= hf_clock_now_ms())
+    if (!is_off(r) && r->lists_at <= hf_clock_now_ms())
         hf_job_table_refresh(&r->table);
+}
+
+void hf_recorder_attached(struct hf_recorder *r, const struct hf_cluster_ref *cluster,
+                          bool writes_records)
+{
+    struct hf_cluster_info info;
+
+    if (!is_off(r))
+        return;
+    r->is_needed = !writes_records || (hf_cluster_get(state_of(r), cluster, &info) &&
+                                       info.registered_ms < *r->store_made_ms);
+    recorder_tick(r);
 }
 
 static void recorder_lost_lead(void *owner)

@@ -251,10 +251,8 @@ static enum hf_status commit_apply(struct hf_call *call, const struct hf_commit 
         status = hf_catalog_commit(hf_call_edit(call), call->params[2], commit, out);
         is_new = status == HF_OK && call->txn.op_count > 0;
     }
-    if (is_new) {
+    if (is_new)
         commit_record(call, &commit->checkpoint, properties, is_merged);
-        hf_call_request_record(call, false);
-    }
     return status;
 }
 

@@ -163,8 +163,9 @@ static void upload_referred(struct hf_call *call)
     struct transfer *t = call->arg;
     char digest[80];
 
-    if (strcmp(call->kind, "graphs") == 0)
-        hf_call_request_record(call, true);
+    if (strcmp(call->kind, "graphs") == 0 && call->service->ops->submitted != NULL &&
+        hf_call_is_of_plugin(call) && !hf_call_agent_has(call, "submission-records"))
+        call->service->ops->submitted(call->service, call->ref.path, call->params[2]);
     hf_digest_text(&t->payload.digest, digest);
     json_t *answer = json_pack("{s:I, s:I, s:s}", "revision", (json_int_t)call->submission.revision,
                                "size", (json_int_t)t->payload.size, "digest", digest);
@@ -570,8 +571,6 @@ static void payload_get_read(struct hf_call *call)
 
     if (!payload_find(call, &payload))
         return;
-    if (strcmp(call->kind, "graphs") == 0)
-        hf_call_request_record(call, false);
     struct transfer *t = transfer_new(call, download_closed);
     if (t == NULL) {
         hf_call_fail(call, HF_NO_MEMORY);

@@ -336,8 +336,12 @@ void hf_handler_session_renew(struct hf_call *call)
 
 void hf_handler_session_events(struct hf_call *call)
 {
-    if (hf_call_session_of_path(call))
-        hf_rpc_stream_session(call);
+    if (!hf_call_session_of_path(call))
+        return;
+    if (call->service->ops->attached != NULL && hf_call_is_of_plugin(call))
+        call->service->ops->attached(call->service, &call->ref,
+                                     hf_call_agent_has(call, "submission-records"));
+    hf_rpc_stream_session(call);
 }
 
 /* This read was submitted after the session's end, so the confirmed state shows whether that was

@@ -1,4 +1,5 @@
 """The daemon keeps a submission record for each job that its store holds, and never touches those of other stores."""
+import contextlib
 import glob
 import itertools
 import json
@@ -7,12 +8,14 @@ import shutil
 
 from tests.deletion import flink_format
 from tests.deletion.clock import DAY, HOUR
+from tests.deletion.daemon import Connection, cluster_path
 from tests.deletion.scenario import JOB_A, JOB_B, PluginJob
 from tests.deletion.storage import read
 from tests.deletion.test_submission_records import OTHER_STORE, WithRecords
 from tests.lib import recovery_files
 
 STORAGES = {}, {"in_bucket": True}, {"in_hdfs": True}
+OLD_PLUGIN, PLUGIN = "holdfast-flink", "holdfast-flink (submission-records)"
 
 
 class DaemonRecords(WithRecords):
@@ -246,38 +249,53 @@ class DaemonRecords(WithRecords):
             self.assertEqual(self.wait_for_records(), {"listed": False, "working": False, "pending": 0, "failing": 0, "error": None})
             self.assertEqual(self.storage.snapshot(), before)
 
+    def attach(self, agent):
+        """The leader of the cluster reconnects."""
+        (leader,) = self.daemon.get("/v1/leaders")["leaders"]
+        events = self.enterContext(contextlib.closing(Connection(self.daemon.port)))
+        events.send("GET", f"{cluster_path('blue')}/sessions/{leader['session']}/events", b"", {"User-Agent": agent})
+        self.assertTrue(any(b'"attached"' in line for line in events.input))
+        self.daemon.run_timers(0)
+
     def test_a_daemon_without_garbage_collection_records_the_jobs_of_an_old_plugin(self):
-        old = {"User-Agent": "holdfast-flink"}
-        for storage, use in zip(STORAGES, ("submission", "recovery", "checkpoint")):
+        for storage, is_running in itertools.product(STORAGES, (False, True)):
             self.sandbox.reset({"gc.policy": "off"}, **storage)
             used, unused = self.savepoints()
             self.jar("blue", f"job_{JOB_A}")
-            job = self.submit(used, agent=old["User-Agent"] if use == "submission" else None)
-            if use == "recovery":
-                job.session.call("GET", f"/graphs/{JOB_A}", None, old)
-            if use == "checkpoint":
-                commit = {"id": 1, "pointer": self.uri(self.checkpoint(job.directory, 1)), "started_ms": 1, "completed_ms": 2, "size": 1, "num_retained": 1,
-                          "discarded": [], "properties": {"type": "CHECKPOINT"}}
-                self.assertTrue(job.session.call("POST", f"/jobs/{JOB_A}/checkpoints", commit, old))
+            self.submit(used, agent=None if is_running else OLD_PLUGIN)
+            if is_running:
+                self.sandbox.restart_daemon()
+                self.attach(OLD_PLUGIN)
             self.daemon.run_timers(0)
-            self.assertEqual(self.restore_paths(), [self.uri(used)], use)
-            job.suspend()
+            self.assertEqual(self.restore_paths(), [self.uri(used)])
             self.use_store("second-store")
             self.clock.advance(wall=400 * DAY)
             self.prune()
             self.assert_intact(used)
             self.assert_deleted(unused + "/_metadata")
 
-    def test_a_daemon_without_garbage_collection_removes_no_record_and_leaves_other_jobs_alone(self):
+    def test_a_daemon_without_garbage_collection_leaves_the_records_to_a_current_plugin(self):
         self.sandbox.reset({"gc.policy": "off"})
-        for job_id, agent in (JOB_A, "holdfast-flink"), (JOB_B, "holdfast-flink (submission-records)"):
-            self.jar("blue", f"job_{job_id}")
-            self.submit(job_id=job_id, agent=agent).suspend()
-        self.wait_for_records()
-        (record,) = self.records("*")
-        self.prepare("jobs", "delete", "blue", JOB_A, "--yes")
-        self.expire_trash()
-        self.assertEqual(self.records("*"), [record])
+        self.jar("blue", f"job_{JOB_A}")
+        self.submit(agent=PLUGIN)
+        self.sandbox.restart_daemon()
+        self.attach(PLUGIN)
+        self.assertEqual((self.wait_for_records()["listed"], self.records()), (False, []))
+
+    def test_a_copy_records_the_jobs_of_its_sessions_at_once(self):
+        for policy in "report", "off":
+            self.sandbox.reset({})
+            jar = self.jar("blue", f"job_{JOB_A}")
+            checkpoint = self.commit(self.submit())
+            self.clock.advance(wall=1)
+            self.copy(**{"gc.policy": policy})
+            self.attach(PLUGIN)
+            self.assertEqual(len(self.records()), 1, policy)
+            self.use_store("store")
+            self.daemon.call("DELETE", f"{cluster_path('blue')}/sessions/{self.daemon.get('/v1/leaders')['leaders'][0]['session']}")
+            self.prepare("clusters", "delete", "blue", "--with-files", "--yes")
+            self.assert_intact(checkpoint)
+            self.assert_exist(jar)
 
     def test_an_ended_store_keeps_its_record_of_a_job_that_the_backup_lacks(self):
         jar, checkpoint = self.stopped_job()

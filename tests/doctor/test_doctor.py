@@ -553,7 +553,7 @@ class Daemons(DoctorTest):
         self.fine(look(failing=0), "daemon.records")
         for policy in "report", "off":
             self.bad(look(policy, failing=2, error="a cause"), "daemon.records", "a cause", "WARN")
-        for found in look(), look(pending=1), look(listed=False), look("off", failing=0):
+        for found in look(), look(pending=1), look(listed=False), look("off", listed=False):
             self.assertEqual(found.states("daemon.records"), {"SKIPPED"})
 
     @breaks("daemon.workloads")
