@@ -586,26 +586,27 @@ static enum hf_status read_store_id(struct copying *c, const char *name, struct 
     return HF_OK;
 }
 
-/* The source of a copy has only objects that the copy has too, so it looks like an earlier copy of it. */
+/* A store has only objects that its copies and volume snapshots have too, so it looks like an earlier
+ * copy of them. Only a later time in its own copy mark shows that it is one. Call after the count. */
 static enum hf_status check_direction(struct copying *c, struct hf_error *err)
 {
     struct hf_id id;
     uint64_t made_ms = 0;
 
-    if (!c->has_mark || c->copied_ms == 0)
+    if (!c->has_mark)
         return HF_OK;
-    enum hf_status status = read_piece(c, &c->to, HF_STORE_COPY_META_NAME, 0, err);
+    const enum hf_status status = read_piece(c, &c->to, HF_STORE_COPY_META_NAME, 0, err);
     if (status == HF_OK)
         (void)!hf_store_meta_decode(hf_buf_bytes(&c->to.call.req.data), &id, &made_ms, err);
     else if (status != HF_NOT_FOUND)
         return status;
-    return made_ms >= c->copied_ms
-               ? HF_OK
-               : hf_error_set(err, HF_EXISTS,
-                              "%.200s contains a store that is older than the copy %.200s, and may "
-                              "be its source; "
-                              "check the order of the two stores, or choose an empty destination",
-                              c->to.name, c->from.name);
+    if (made_ms > c->copied_ms || (made_ms == c->copied_ms && !lacks_objects(c)))
+        return HF_OK;
+    return hf_error_set(err, HF_EXISTS,
+                        "%.150s contains a store that may be the original of %.150s, or a copy by "
+                        "version 0.8.0 or earlier; "
+                        "check the order of the two stores, or choose an empty destination",
+                        c->to.name, c->from.name);
 }
 
 static enum hf_status check_and_count(struct copying *c, struct hf_error *err)
@@ -628,8 +629,6 @@ static enum hf_status check_and_count(struct copying *c, struct hf_error *err)
     if (status == HF_OK || status == HF_NOT_FOUND)
         status = check_same_uri(c, err);
     if (status == HF_OK)
-        status = check_direction(c, err);
-    if (status == HF_OK)
         status = check_destination(c, err);
     if (status == HF_OK)
         status =
@@ -638,7 +637,7 @@ static enum hf_status check_and_count(struct copying *c, struct hf_error *err)
     /* The usual advice, an empty destination, could make the user empty the store that is in use. */
     if (status == HF_OK ? repeats_a_move(c) : status == HF_EXISTS && was_moved_to_destination(c))
         return already_moved(c, err);
-    return status;
+    return status == HF_OK ? check_direction(c, err) : status;
 }
 
 static enum hf_status copy_mark(struct copying *c, struct hf_error *err)

@@ -372,8 +372,11 @@ def test_a_copy_does_not_overwrite_its_source(tmp_path):
     identity(Daemon(str(tmp_path / "original")))
     assert copy("original", "first") == copy("first", "second") == 0
     identity(Daemon(str(tmp_path / "second")))
+    for name in "original", "second":
+        shutil.copytree(tmp_path / name, tmp_path / f"{name}-snapshot")
+        identity(Daemon(str(tmp_path / f"{name}-snapshot")))
     before = files()
-    for source, destination in ("first", "original"), ("second", "original"), ("second", "first"):
+    for source, destination in ("first", "original"), ("second", "original"), ("second", "first"), ("original-snapshot", "original"), ("second-snapshot", "second"):
         assert [copy(source, destination, *more) for more in ([], ["--dry-run"], ["--move"])] == [5, 5, 5]
     assert files() == before
 
