@@ -227,7 +227,7 @@ class BrokenPromises(FakeTest):
                 done = self.copy(settings, {**alias, "store": uri}, *more)
                 self.assertEqual((done.returncode, set(old.objects)), (2, before), (uri, done.stderr))
             self.assertEqual(self.copy(settings, self.settings(new)).returncode, 0)
-            self.assertEqual(set(new.objects), before)
+            self.assertEqual(set(new.objects), before | {"store/meta/copy"})
 
     def test_a_store_is_neither_copied_nor_restored_to_an_unsafe_server(self):
         with FaultyS3() as old, tempfile.TemporaryDirectory(dir=self.work) as work:
