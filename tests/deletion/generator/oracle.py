@@ -109,7 +109,7 @@ class Snapshot:
 def _is_obsolete_record(world: World, actor: Actor, path: str, after: Snapshot) -> bool:
     """The daemon and the undo of an import may remove the daemon's own submission record of a job that its store no longer has. No cleanup may remove one."""
     directory, name = os.path.split(path)
-    if not name.startswith("blob_holdfast-") or not actor.name.startswith(("the daemon", "a former leader", "undo of import")):
+    if not name.startswith("blob_holdfast-") or not (actor.name in ("the daemon", "a former leader") or actor.name.startswith("undo of import")):
         return False
     if os.path.basename(directory).startswith("application_") and world.daemon.get_stored(cluster_path(directory.split("/")[-3])):
         return False
