@@ -187,11 +187,20 @@ def sweep(world: World, rng: random.Random) -> list[tuple[str, Change]]:
     return runs
 
 
+def _settle_records(world: World) -> None:
+    """The timers of all tasks run together. The records of ended jobs are removed first, so that a later removal is the mirror's."""
+    own = f"/blob_holdfast-{world.daemon.get('/v1/status')['store_id']}-"
+    held = tuple(f"/{cluster.name}/blob/job_{job_id}" for store, cluster, job_id, *_ in world.stored_jobs() if store is world.daemon)
+    if any(own in path and not os.path.dirname(path).endswith(held) for path in world.storage.snapshot(world.storage.ha_directory)):
+        _watch(world, "the daemon", lambda: world.daemon.run_timers(21, rounds=2))
+
+
 def mirror(world: World, rng: random.Random) -> bool:
     """A job on the plugin takes some checkpoints, and the daemon mirrors them. False if there is no such job."""
     if not (running := pick(rng, [(cluster, job) for cluster, job in world.running_jobs() if cluster.store is world.daemon])):
         return False
     cluster, job = running
+    _settle_records(world)
     for _ in range(rng.randint(1, 3)):
         previous = job.retained[-1:]
         if running in world.running_jobs():
