@@ -305,6 +305,14 @@ static void service_submitted(struct hf_service *service, const char *cluster_pa
         hf_recorder_submitted(d->recorder, cluster_path, job);
 }
 
+static void service_committed(struct hf_service *service, const char *cluster_path, const char *job)
+{
+    const struct hf_daemon *d = hf_daemon_of(service);
+
+    if (d->leads)
+        hf_recorder_committed(d->recorder, cluster_path, job);
+}
+
 static void service_attached(struct hf_service *service, const struct hf_cluster_ref *cluster,
                              bool writes_records)
 {
@@ -374,6 +382,7 @@ const struct hf_service_ops hf_daemon_service_ops = {
     .verify = service_verify,
     .recover = service_recover,
     .submitted = service_submitted,
+    .committed = service_committed,
     .attached = service_attached,
     .commit_refused = service_commit_refused,
     .mirror_hold = service_mirror_hold,

@@ -171,6 +171,8 @@ static void submission_done(struct hf_service_done *done, struct hf_submission *
     }
     if (call->is_commit)
         hf_recent_add(call->rpc->recent, call->ref.path, call->params[2], &call->committed);
+    if (call->is_commit && call->service->ops->committed != NULL)
+        call->service->ops->committed(call->service, call->ref.path, call->params[2]);
     if (call->req == NULL && !call->mutates) /* nobody waits for what was to be read */
         hf_call_free(call);
     else if (call->then != NULL)

@@ -238,6 +238,8 @@ struct hf_service_ops {
     void (*recover)(struct hf_service *service, struct hf_recover_query *query);
     /* A plugin that writes no submission record has stored the job's graph. May be NULL. */
     void (*submitted)(struct hf_service *service, const char *cluster_path, const char *job);
+    /* A new checkpoint of the job is durable. May be NULL. */
+    void (*committed)(struct hf_service *service, const char *cluster_path, const char *job);
     /* The plugin has opened the event stream of a session. May be NULL. */
     void (*attached)(struct hf_service *service, const struct hf_cluster_ref *cluster,
                      bool writes_records);

@@ -436,6 +436,8 @@ struct hf_gc_target *hf_gc_find_leftovers(struct hf_cli *cli, struct hf_storage_
     if (status == HF_OK && cli->opt.ended_cluster != NULL)
         status = take_ended(&f, cli->opt.ended_cluster, err);
     settings.ended = f.ended;
+    settings.is_fallback =
+        status == HF_OK && hf_is_fallback_records(HF_BYTES_OF_STRING(f.target->roots[0]));
     if (status == HF_OK)
         status = read_sources(&f, &settings, err);
     hf_gc_refs_release(&f.known);

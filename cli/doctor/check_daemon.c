@@ -330,7 +330,7 @@ static void check_records(struct hf_doctor *d)
                             "daemon for its records");
     else if (hf_json_int(records, "failing") > 0)
         hf_doctor_warn(d, RECORDS,
-                       "give the daemon write access to high-availability.storageDir, or name this "
+                       "give the daemon write access to the directories in the error, or name this "
                        "daemon in every cleanup of that storage",
                        "%lld submission record(s) may be missing; %s",
                        (long long)hf_json_int(records, "failing"),

@@ -41,6 +41,10 @@ struct recorded_job {
     bool is_checked; /* since its submission */
     bool is_dropped; /* by the last listing */
     char *failure;   /* NULL: the last attempt has succeeded */
+    bool needs_fallback;
+    /* The hf_fallback_parent of the newest checkpoint at the last attempt, or NULL. */
+    char *checkpoint_parent;
+    char *fallbacks[2]; /* see struct hf_fallback */
 };
 
 struct attempt {
@@ -118,6 +122,31 @@ void hf_recorder_submitted(struct hf_recorder *r, const char *cluster_path, cons
     hf_queue_kick(r->table.queue);
 }
 
+/* The job's first checkpoint, or one in another directory, needs a fallback record beside it. */
+static void follow_checkpoint(const struct hf_recorder *r, struct recorded_job *job)
+{
+    char parent[HF_GC_FILES_PATH_MAX];
+    struct hf_held_job held;
+
+    if (!job->needs_fallback || HF_MUTANT(fallback_ignores_checkpoints) ||
+        !hf_held_job_read(state_of(r), job->entry.listed.cluster, job->entry.listed.id, &held))
+        return;
+    hf_fallback_parent(held.checkpoint, parent);
+    if (strcmp(parent, hf_text_or(job->checkpoint_parent, "")) == 0)
+        return;
+    job->is_checked = false;
+    schedule(job, 0);
+    hf_queue_kick(r->table.queue);
+}
+
+void hf_recorder_committed(struct hf_recorder *r, const char *cluster_path, const char *id)
+{
+    struct hf_tabled_job *entry = hf_job_table_find(&r->table, cluster_path, id);
+
+    if (entry != NULL)
+        follow_checkpoint(r, (struct recorded_job *)entry);
+}
+
 /* ---------------------------------------------------------------------------- an attempt */
 
 static void failure_log(const struct recorded_job *job, const struct hf_record_result *result)
@@ -144,7 +173,12 @@ static void write_end(struct recorded_job *job, const struct hf_record_result *r
     if (has_failed && job->failure == NULL)
         failure_log(job, result);
     text_replace(&job->failure, has_failed ? result->error.text : NULL);
-    text_replace(&job->name, has_failed ? NULL : result->outcome.name);
+    text_replace(&job->name, has_failed || result->needs_fallback ? NULL : result->outcome.name);
+    job->needs_fallback = result->needs_fallback || has_failed;
+    for (size_t i = 0; i < HF_COUNT_OF(job->fallbacks); i++) {
+        if (result->fallback.at[i][0] != '\0')
+            text_replace(&job->fallbacks[i], result->fallback.at[i]);
+    }
     job->is_checked = task->due_at == HF_NEVER || has_failed;
     if (!has_failed)
         task->failures = 0;
@@ -178,6 +212,7 @@ static void attempt_end(struct hf_run *run, const struct hf_record_result *resul
         removal_end(r, job, result);
     } else if (job != NULL && action == HF_RECORD_WRITE) {
         write_end(job, result);
+        follow_checkpoint(r, job);
     } else if (job != NULL && result->error.status == HF_OK) {
         schedule(job, recheck_ms(job));
     } else if (job != NULL) {
@@ -214,10 +249,10 @@ static void order_send(struct hf_run *run, struct hf_bytes graph)
         .job = {.directory = job->directory != NULL ? job->directory : "",
                 .store_id = store_id,
                 .creation =
-                    attempt->held.is_application ? HF_RECORD_BESIDE_FILES : HF_RECORD_IF_SAFE,
-                .checkpoint = attempt->held.checkpoint,
-                .expects_directory = attempt->held.has_object || job->is_restored},
+                    attempt->held.is_application ? HF_RECORD_BESIDE_FILES : HF_RECORD_IF_SAFE},
         .graph = graph,
+        .checkpoint = attempt->held.checkpoint,
+        .has_object = attempt->held.has_object,
         .name = job->name != NULL ? job->name : ""};
     struct hf_wire request = hf_wire_writer();
     struct hf_cluster_ref cluster;
@@ -225,6 +260,9 @@ static void order_send(struct hf_run *run, struct hf_bytes graph)
     hf_held_place_cluster(job->entry.listed.cluster, &cluster);
     hf_cluster_ref_names(cluster.path, ns, name, sizeof ns);
     hf_hex_encode(service->store_id->bytes, sizeof service->store_id->bytes, store_id);
+    for (size_t i = 0; i < HF_COUNT_OF(job->fallbacks); i++)
+        hf_text_copy(order.fallback.at[i], sizeof order.fallback.at[i],
+                     hf_text_or(job->fallbacks[i], ""));
     hf_stored_gaps_read(state_of(r), &order.gaps);
     hf_record_order_wire(&request, &order);
     hf_named_cluster_rules_write(&request, service->access, ns, name);
@@ -304,6 +342,7 @@ static void attempt_start(struct hf_run *run)
     struct attempt *attempt = &r->attempts[run->slot];
     struct recorded_job *job = job_of(run);
     const struct hf_held_job *held = &attempt->held;
+    char parent[HF_GC_FILES_PATH_MAX];
 
     run->task->due_at = HF_NEVER;
     run->task->is_urgent = false;
@@ -317,6 +356,8 @@ static void attempt_start(struct hf_run *run)
         job->directory != NULL && strcmp(job->directory, held->directory) == 0)
         attempt->action = HF_RECORD_LOOK;
     text_replace(&job->directory, held->directory);
+    hf_fallback_parent(held->checkpoint, parent);
+    text_replace(&job->checkpoint_parent, parent);
     job->graph_revision = held->graph.revision;
     job->is_running =
         held->checkpoint[0] != '\0' &&
@@ -387,6 +428,9 @@ static void job_release(struct hf_tabled_job *entry)
     hf_free(job->directory);
     hf_free(job->name);
     hf_free(job->failure);
+    hf_free(job->checkpoint_parent);
+    for (size_t i = 0; i < HF_COUNT_OF(job->fallbacks); i++)
+        hf_free(job->fallbacks[i]);
 }
 
 static void table_listed(struct hf_job_table *table, bool is_merged)

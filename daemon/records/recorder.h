@@ -16,6 +16,8 @@ struct hf_recorder *hf_recorder_new(struct hf_runner *runner, struct hf_service 
 
 /* Checks the job's record at once. */
 void hf_recorder_submitted(struct hf_recorder *recorder, const char *cluster_path, const char *id);
+/* A checkpoint of the job is durable. */
+void hf_recorder_committed(struct hf_recorder *recorder, const char *cluster_path, const char *id);
 /* A JobManager has opened the event stream of its session. */
 void hf_recorder_attached(struct hf_recorder *recorder, const struct hf_cluster_ref *cluster,
                           bool writes_records);

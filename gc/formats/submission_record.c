@@ -5,6 +5,15 @@
 
 #include <string.h>
 
+bool hf_is_fallback_records(struct hf_bytes directory)
+{
+    static const char name[] = "/" HF_FALLBACK_RECORDS;
+    const size_t size = sizeof name - 1;
+
+    return directory.size >= size &&
+           memcmp(directory.data + directory.size - size, name, size) == 0;
+}
+
 enum hf_submission_record hf_submission_record_of(struct hf_bytes name,
                                                   const struct hf_store_ids *stores)
 {

@@ -9,6 +9,11 @@
 #define HF_SUBMISSION_RECORD_PREFIX "blob_holdfast-"
 enum { HF_STORE_ID_DIGITS = 32 };
 
+/* A directory beside a job's snapshots that has the layout of high-availability.storageDir, and contains only records. */
+#define HF_FALLBACK_RECORDS ".holdfast-records"
+/* Whether the last segment of a path is that directory. */
+bool hf_is_fallback_records(struct hf_bytes directory);
+
 /* The metadata stores that a run has read. "": none. */
 struct hf_store_ids {
     char at[2][HF_STORE_ID_DIGITS + 1];
@@ -26,10 +31,10 @@ enum hf_submission_record hf_submission_record_of(struct hf_bytes name,
 /* Writes the store ID in the name of a record. */
 void hf_submission_record_store(struct hf_bytes name, char out[HF_STORE_ID_DIGITS + 1]);
 
-/* Follows the name of a cluster or a job. Both arguments are the store's ID. */
+/* Follows the name of a cluster or a job. The arguments are the store's ID, the directory, and the ID again. */
 #define HF_OTHER_STORE_ADVICE                                                                      \
     "has a submission record of the metadata store %.32s, which was not read. Name the daemon of " \
-    "that store. If the store is lost or out of use, run `holdfast gc run --ha-folder DIR "        \
+    "that store. If the store is lost or out of use, run `holdfast gc run --ha-folder %.300s "     \
     "--holdfast --ended-store %.32s`"
 
 #endif

@@ -797,6 +797,9 @@ enum hf_gc_reason hf_storage_dir_judge(const struct hf_storage_dir *dir,
     enum hf_gc_reason sure = place.form == FORM_OBJECT || place.form == FORM_OBJECTS
                                  ? object_certainty(dir, &place)
                                  : cluster_certainty(dir, place.cluster);
+    const bool is_own_fallback = s->is_fallback && record_of(dir, &place) == HF_OWN_RECORD;
+    if (is_own_fallback && sure == HF_GC_HA_UNPROVEN)
+        sure = HF_GC_HA_LEFT;
     /* A result keeps its job from running again, so it goes only with a cluster that has
      * ended for good, or with a deployment that was replaced. */
     bool is_superseded = hf_job_results_is_superseded(&dir->results, place.deployment, 0);
@@ -820,7 +823,7 @@ enum hf_gc_reason hf_storage_dir_judge(const struct hf_storage_dir *dir,
         return HF_GC_HA_GAP;
     if (!is_old(s, hf_store_gaps_age_start(&s->gaps, file->modified_ms, s->now_ms)))
         return HF_GC_HA_YOUNG;
-    if (may_be_of_later_service(dir, &place, file->modified_ms))
+    if (!is_own_fallback && may_be_of_later_service(dir, &place, file->modified_ms))
         return HF_GC_HA_LATER;
     /* Blobs of no job cannot be told apart by job ids: the cluster may still serve them. */
     if (place.form == FORM_BLOB && place.id.size == 0 && sure != HF_GC_HA_ENDED)

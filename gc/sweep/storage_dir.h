@@ -55,6 +55,8 @@ struct hf_storage_dir_settings {
     struct hf_store_ids stores;
     /* The ID of a store that is out of use, whose records are deleted (`--ended-store`), or NULL; borrowed. */
     const char *ended_store;
+    /* The directory is HF_FALLBACK_RECORDS, so no cluster has registered it. */
+    bool is_fallback;
     /* HA metadata was read at all. False keeps every file. */
     bool looked;
     /* Some HA metadata could not be read, such as that of another namespace, which may have

@@ -202,7 +202,8 @@ enum hf_status hf_recheck_file(struct hf_recheck *r, const char *path, struct hf
                 HF_NEED_UNKNOWN, &unread_daemon,
                 "its job has the submission record of a daemon that was not "
                 "read. Name that daemon. If its store is out of use, remove the record with "
-                "`holdfast gc run --ha-folder DIR --holdfast --ended-store ID`"};
+                "`holdfast gc run --ha-folder DIR --holdfast --ended-store ID`. DIR is its "
+                "storageDir, or " HF_FALLBACK_RECORDS " beside its checkpoints"};
         else if (may_be_needed && unread != NULL)
             *out = (struct hf_need){HF_NEED_UNKNOWN, &unknown_job, unread};
     }

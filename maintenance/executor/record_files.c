@@ -7,7 +7,6 @@
 #include "gc/formats/submission_record.h"
 #include "loop/clock.h"
 #include "maintenance/roots/submission_content.h"
-#include "maintenance/storage/confinement.h"
 #include "maintenance/storage/destructive.h"
 #include "maintenance/storage/files_folder.h"
 #include "maintenance/storage/mounts.h"
@@ -28,6 +27,7 @@ struct listing {
     char path[HF_GC_FILES_PATH_MAX];
     bool exists;
     bool has_file;
+    bool has_jar;
     bool has_other_store;
     /* The records of this store. */
     struct record *at;
@@ -45,6 +45,7 @@ static enum hf_status on_entry(void *arg, const struct hf_gc_entry *entry)
     l->has_file |= entry->kind == HF_GC_FILE;
     const enum hf_submission_record kind =
         hf_submission_record_of(HF_BYTES_OF_STRING(entry->path), &stores);
+    l->has_jar |= kind == HF_NO_RECORD && entry->kind == HF_GC_FILE;
     l->has_other_store |= kind == HF_FOREIGN_RECORD;
     if (kind != HF_OWN_RECORD || entry->kind != HF_GC_FILE || size >= sizeof record.name)
         return HF_OK;
@@ -131,30 +132,15 @@ static bool stat_above(const char *below, struct stat *out)
     return false;
 }
 
-static bool is_on_device(const char *uri, dev_t device)
-{
-    char path[HF_GC_FILES_PATH_MAX];
-    struct stat st;
-
-    return uri != NULL && uri[0] != '\0' &&
-           hf_confinement_check(uri, &(struct hf_error){0}) == HF_OK &&
-           hf_files_folder_path(uri, path) != NULL && stat(path, &st) == 0 && st.st_dev == device;
-}
-
-/* With an old plugin, an application on the class path writes nothing to high-availability.storageDir. */
-static bool is_mounted(const struct listing *l, const char *cluster)
+/* An empty directory may be a mount point. */
+static bool is_mounted(const char *cluster)
 {
     char plain[HF_GC_FILES_PATH_MAX];
     struct stat st;
 
     snprintf(plain, sizeof plain, "%s", cluster);
     hf_percent_decode(plain, "/");
-    if (l->job->expects_directory)
-        return hf_mount_of_directory(cluster) != HF_MOUNT_UNKNOWN || stat(plain, &st) == 0;
-    return hf_mount_of_directory(cluster) != HF_MOUNT_UNKNOWN ||
-           (hf_mount_require(cluster, &(struct hf_error){0}) == HF_OK && stat_above(cluster, &st) &&
-            (is_on_device(l->job->restore_path, st.st_dev) ||
-             is_on_device(l->job->checkpoint, st.st_dev)));
+    return hf_mount_of_directory(cluster) >= HF_MOUNT_IN_USE || stat(plain, &st) == 0;
 }
 
 /* Flink must be able to write to the new directories and to delete them, so they need the owner, the group and the mode of
@@ -179,7 +165,7 @@ static enum hf_status check_missing_directory(const struct listing *l, bool *out
     memcpy(cluster, l->path, sizeof cluster);
     cut_last_segment(cluster);
     cut_last_segment(cluster);
-    if (l->files == hf_files_folder() && !is_mounted(l, cluster))
+    if (l->files == hf_files_folder() && !is_mounted(cluster))
         return hf_error_set(
             err, HF_UNAVAILABLE,
             "%.300s does not exist, and no other file shows that its storage is mounted here",
@@ -195,35 +181,54 @@ static enum hf_status check_missing_directory(const struct listing *l, bool *out
 
 /* ---------------------------------------------------------------------------- the record */
 
-/* The suffix is random, so that an undo finds no later record at the path of one in the trash. */
-static enum hf_status create(const struct listing *l, char out_name[HF_RECORD_NAME_SIZE],
-                             struct hf_error *err)
+/* Writes a name up to its suffix. The plugin uses another hash function. */
+static void name_start(const struct hf_record_job *job, const char *text,
+                       char out[HF_RECORD_NAME_SIZE])
 {
-    hf_auto_free char *text = hf_submission_record_text(l->job->restore_path);
-    char path[HF_GC_FILES_PATH_MAX];
     char digest[HF_DIGEST_SIZE];
-    char suffix[9];
 
-    if (text == NULL)
-        return hf_error_set(err, HF_NO_MEMORY, "out of memory");
+    hf_digest_of(HF_BYTES_OF_STRING(text), digest);
+    snprintf(out, HF_RECORD_NAME_SIZE, HF_SUBMISSION_RECORD_PREFIX "%.32s-%.8s-", job->store_id,
+             digest);
+}
+
+/* The suffix is random, so that an undo finds no later record at the path of one in the trash. */
+static enum hf_status create(const struct listing *l, const char *text,
+                             char out_name[HF_RECORD_NAME_SIZE], struct hf_error *err)
+{
     struct hf_bytes left = HF_BYTES_OF_STRING(text);
     const struct hf_gc_content content = hf_files_content_of(&left);
-    hf_digest_of(left, digest);
-    hf_random_hex(suffix, 4);
-    snprintf(out_name, HF_RECORD_NAME_SIZE, HF_SUBMISSION_RECORD_PREFIX "%.32s-%.8s-%s",
-             l->job->store_id, digest, suffix);
+    char path[HF_GC_FILES_PATH_MAX];
+
+    name_start(l->job, text, out_name);
+    hf_random_hex(strchr(out_name, '\0'), 4);
     enum hf_status status = hf_gc_path_in(path, err, l->path, out_name);
     if (status == HF_OK)
         status = hf_files_create_inheriting(l->files, path, &content, err);
     return status == HF_EXISTS ? HF_OK : status;
 }
 
+static bool is_alone(const struct listing *l, const char *text)
+{
+    char start[HF_RECORD_NAME_SIZE];
+    bool result = l->files == hf_files_folder() && !l->has_jar;
+
+    name_start(l->job, text, start);
+    for (size_t i = 0; result && i < l->count; i++)
+        result = strncmp(l->at[i].name, start, strlen(start)) == 0 || !is_current(l, &l->at[i]);
+    return result;
+}
+
 static enum hf_status renew(const struct listing *l, struct hf_record_outcome *out,
                             struct hf_error *err)
 {
     const struct record *current = current_find(l);
+    hf_auto_free char *text = hf_submission_record_text(l->job->restore_path);
     enum hf_status status = HF_OK;
 
+    if (text == NULL)
+        return hf_error_set(err, HF_NO_MEMORY, "out of memory");
+    out->is_alone = is_alone(l, text);
     if (current != NULL)
         memcpy(out->name, current->name, sizeof out->name);
     if (current != NULL || (l->job->creation == HF_RECORD_BESIDE_FILES && !l->has_file))
@@ -231,7 +236,7 @@ static enum hf_status renew(const struct listing *l, struct hf_record_outcome *o
     out->is_missing = l->exists;
     if (!l->exists && l->job->creation != HF_RECORD_ALWAYS)
         status = check_missing_directory(l, &out->is_missing, err);
-    return status == HF_OK ? create(l, out->name, err) : status;
+    return status == HF_OK ? create(l, text, out->name, err) : status;
 }
 
 enum hf_status hf_record_files_write(const struct hf_record_job *job, struct hf_record_outcome *out,
@@ -267,6 +272,19 @@ enum hf_status hf_record_files_look(const struct hf_record_job *job, const char 
     return status == HF_OK ? hf_files_by_uri_look(job->storages, uri, &entry, err) : status;
 }
 
+/* The job's directory, "blob", the cluster's directory and the fallback itself. */
+static void remove_fallback_directories(const struct listing *l)
+{
+    char path[HF_GC_FILES_PATH_MAX];
+    struct hf_error ignored;
+
+    memcpy(path, l->path, sizeof path);
+    while (strstr(path, "/" HF_FALLBACK_RECORDS) != NULL &&
+           l->files->ops->destructive->remove_folder(l->files, path, &ignored) == HF_OK &&
+           !hf_is_fallback_records(HF_BYTES_OF_STRING(path)))
+        cut_last_segment(path);
+}
+
 enum hf_status hf_record_files_remove(const struct hf_record_job *job,
                                       const struct hf_store_gaps *gaps, struct hf_error *err)
 {
@@ -280,6 +298,8 @@ enum hf_status hf_record_files_remove(const struct hf_record_job *job,
             HF_MUTANT(daemon_removes_records_from_gaps))
             status = record_remove(&l, &l.at[i], err);
     }
+    if (l.exists && !l.files->ops->flat)
+        remove_fallback_directories(&l);
     hf_free(l.at);
     return status;
 }

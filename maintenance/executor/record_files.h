@@ -21,10 +21,6 @@ struct hf_record_job {
     const char *store_id;
     const char *restore_path; /* "": none. NULL: unknown. */
     enum hf_record_creation creation;
-    /* The job's newest checkpoint, or "". It can show that a file system is mounted. */
-    const char *checkpoint;
-    /* The cluster should have a directory, so files outside storageDir do not show that. */
-    bool expects_directory;
 };
 
 enum { HF_RECORD_NAME_SIZE = 128 };
@@ -35,6 +31,9 @@ struct hf_record_outcome {
     /* After a failure: the record is known to be missing. */
     bool is_missing;
     bool has_other_store;
+    /* The daemon has written the record to a mounted file system, and the directory has no file of Flink. Flink may therefore
+     * use another volume at that path. */
+    bool is_alone;
 };
 
 /* Writes nothing if the job has a record of this store with its restore path. */
@@ -47,7 +46,8 @@ bool hf_record_files_exist(const struct hf_record_job *job);
 HF_MUST_USE enum hf_status hf_record_files_look(const struct hf_record_job *job, const char *name,
                                                 struct hf_error *err);
 /* Removes the records of this store. One that was written in a gap remains, because it may be of a submission that the store
- * lacks. Uses the first three members. HF_OK also if the directory cannot be listed. */
+ * lacks. Uses the first three members. HF_OK also if the directory cannot be listed. Below HF_FALLBACK_RECORDS, it
+ * removes the empty directories too. */
 HF_MUST_USE enum hf_status hf_record_files_remove(const struct hf_record_job *job,
                                                   const struct hf_store_gaps *gaps,
                                                   struct hf_error *err);

@@ -154,7 +154,7 @@ static bool may_be_held(const struct hf_retirement_check *check, const struct hf
         return true;
     }
     find_copy(check, hf_json_text(note, "ha_directory"), copy);
-    snprintf(why, HF_ERROR_TEXT_MAX, HF_OTHER_STORE_ADVICE, copy, copy);
+    snprintf(why, HF_ERROR_TEXT_MAX, HF_OTHER_STORE_ADVICE, copy, "DIR", copy);
     return copy[0] != '\0';
 }
 

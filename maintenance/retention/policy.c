@@ -2,6 +2,7 @@
 
 #include "base/memory.h"
 #include "base/mutant.h"
+#include "gc/formats/submission_record.h"
 #include "gc/sweep/job_results.h"
 #include "maintenance/executor/plan_file.h"
 #include "maintenance/storage/concurrent.h"
@@ -209,14 +210,16 @@ static enum hf_status keep_newest(struct hf_survey *survey, uint64_t keep, struc
 
 /* ---------------------------------------------------------------------------- expiry */
 
-/* Only an HA service writes to high-availability.storageDir. */
+/* Only an HA service writes to high-availability.storageDir. A fallback record protects its own job, and may be beside jobs
+ * without HA. */
 static enum hf_status check_no_ha(const struct hf_survey *survey, struct hf_error *err)
 {
     char uri[HF_GC_FILES_PATH_MAX];
 
     for (size_t i = 0; i < survey->count && !HF_MUTANT(retention_trusts_no_ha); i++) {
         const struct hf_survey_directory *directory = survey->directories[i];
-        if (directory->kind == HF_SURVEY_HA && directory->total.files > 0)
+        if (directory->kind == HF_SURVEY_HA && directory->total.files > 0 &&
+            strstr(hf_survey_uri(survey, directory, uri), "/" HF_FALLBACK_RECORDS "/") == NULL)
             return hf_error_set(err, HF_CONFLICT,
                                 "%.300s has the files of an HA service, which may still restore a "
                                 "job. Name that service instead of stating that there is none",

@@ -58,6 +58,9 @@ static struct hf_ha_path parse(const char *path)
     snprintf(ha.cluster, sizeof ha.cluster, "%.*s", (int)at[cluster].size, name);
     ha.directory =
         (struct hf_bytes){(const uint8_t *)path, (size_t)(name - path) + at[cluster].size};
+    const struct hf_bytes above = {(const uint8_t *)path, (size_t)(name - 1 - path)};
+    if (hf_is_fallback_records(above))
+        ha.fallback = above;
     return ha;
 }
 
@@ -160,12 +163,18 @@ static bool jars_key(struct hf_bytes directory, char out[HF_GC_FILES_PATH_MAX + 
     return directory.size > 0 && hf_location_spell(directory, out + strlen("jars "));
 }
 
+/* The store's ID identifies the cluster, wherever the record is. */
+static bool is_own_fallback(const struct hf_ha_path *ha)
+{
+    return ha->record == HF_OWN_RECORD && ha->fallback.size > 0;
+}
+
 /* Clusters of different HA services often have the same ID, such as "default". */
 static bool is_in_own_directory(const struct hf_stored_roots *stored, const struct hf_ha_path *ha)
 {
     char resolved[HF_GC_FILES_PATH_MAX];
 
-    return !is_explained(stored, "located", ha->cluster, "") ||
+    return !is_explained(stored, "located", ha->cluster, "") || is_own_fallback(ha) ||
            hf_gc_refs_has(&stored->explained, ha->directory) ||
            HF_MUTANT(stored_trusts_cluster_id) ||
            (resolve_directory(ha->directory, resolved) &&
@@ -227,6 +236,9 @@ void hf_stored_ha_explain(struct hf_stored_roots *stored, const struct hf_root *
     if (root->kind == HF_ROOT_WRITER && (root->is_led || strcmp(root->source, "holdfast") != 0)) {
         explain(stored, "led", root->cluster, "");
         explain(stored, "led", root->cluster, root->job);
+        char key[KEY_SIZE];
+        key_of("writes", root->cluster, root->job, key);
+        json_object_set_new_nocheck(stored->ends, key, json_string_nocheck(root->uri));
     }
     if (root->kind == HF_ROOT_HANDLE)
         explain(stored, "file", "", hf_location_name(root->uri));
@@ -314,10 +326,32 @@ static bool is_job_explained(const struct hf_stored_roots *stored, const struct 
             is_in_own_directory(stored, ha));
 }
 
+/* Whether a running job with the record's IDs has its directory beside the fallback. */
+static bool is_beside_running_job(const struct hf_stored_roots *stored, const struct hf_ha_path *ha)
+{
+    char key[KEY_SIZE];
+    char running[HF_GC_FILES_PATH_MAX];
+    char resolved[HF_GC_FILES_PATH_MAX];
+    char recorded[HF_GC_FILES_PATH_MAX];
+
+    key_of("writes", ha->cluster, ha->job, key);
+    if (!hf_location_spell(HF_BYTES_OF_STRING(hf_json_text(stored->ends, key)), running) ||
+        !hf_location_spell(ha->fallback, recorded))
+        return false;
+    hf_location_parent(running, running);
+    hf_location_parent(recorded, recorded);
+    return strcmp(running, recorded) == 0 ||
+           (running[0] == '/' && recorded[0] == '/' &&
+            resolve_directory(HF_BYTES_OF_STRING(running), resolved) &&
+            strcmp(resolved, recorded) == 0);
+}
+
 bool hf_ha_path_is_of_running_job(const struct hf_stored_roots *stored, const struct hf_ha_path *ha)
 {
     char jars[HF_GC_FILES_PATH_MAX + 8];
 
+    if (ha->fallback.size > 0)
+        return is_beside_running_job(stored, ha);
     return is_explained(stored, "led", ha->cluster, ha->job) &&
            (is_explained(stored, "located", ha->cluster, "")
                 ? is_in_own_directory(stored, ha)
@@ -338,7 +372,8 @@ bool hf_ha_path_is_unexplained(const struct hf_stored_roots *stored, const struc
         !(HF_MUTANT(running_job_dismisses_records) && hf_ha_path_is_of_running_job(stored, ha)))
         return !is_explained(stored, "file", "", ha->name);
     return stored->reads_ha && ha->kind != HF_HA_PATH_OTHER &&
-           (may_be_of_lost_job(stored, ha) || !is_cluster_explained(stored, "running", ha) ||
+           (may_be_of_lost_job(stored, ha) ||
+            !(is_own_fallback(ha) || is_cluster_explained(stored, "running", ha)) ||
             may_be_of_later_run(stored, ha)) &&
            !is_explained(stored, "file", "", ha->name) &&
            (may_be_of_lost_run(stored, ha) || !is_job_explained(stored, ha));
@@ -421,8 +456,8 @@ static bool check_time(struct hf_stored_roots *stored, const char *uri, struct h
 bool hf_ha_path_is_of_known_cluster(const struct hf_stored_roots *stored,
                                     const struct hf_ha_path *ha)
 {
-    return is_cluster_explained(stored, "running", ha) || end_of(stored, ha) != NULL ||
-           hf_ha_path_is_of_listed_job(stored, ha);
+    return is_own_fallback(ha) || is_cluster_explained(stored, "running", ha) ||
+           end_of(stored, ha) != NULL || hf_ha_path_is_of_listed_job(stored, ha);
 }
 
 bool hf_ha_path_is_of_listed_cluster(const struct hf_stored_roots *stored,

@@ -35,6 +35,8 @@ struct hf_ha_path {
     bool is_foreign;
     /* The URI or path up to the cluster's name. */
     struct hf_bytes directory;
+    /* The directory above that one if it is HF_FALLBACK_RECORDS. Otherwise empty. */
+    struct hf_bytes fallback;
     /* From the content: its checkpoint references files outside its job's directory. */
     bool borrows;
     /* Its time rules out a job that the store lacks. */

@@ -158,11 +158,14 @@ static bool note_store(struct hf_stored_roots *stored, const struct hf_ha_path *
 {
     char shown[4 * HF_HA_NAME_SIZE];
     char store[HF_STORE_ID_DIGITS + 1];
+    char fallback[HF_GC_FILES_PATH_MAX] = "";
 
     hf_submission_record_store(HF_BYTES_OF_STRING(ha->name), store);
+    hf_bytes_text(ha->fallback, fallback, sizeof fallback);
     return json_object_set_new_nocheck(stored->other_stores,
                                        hf_text_show(ha->cluster, shown, sizeof shown),
-                                       json_string(store)) == 0;
+                                       json_pack("{s:s, s:o}", "store", store, "fallback",
+                                                 json_string_nocheck(fallback))) == 0;
 }
 
 /* A survey keeps the whole directory of a job. Any other checkpoint is kept by its path. */
@@ -499,7 +502,7 @@ static enum hf_status read_task(void *arg, size_t index, struct hf_error *err)
     enum hf_status status = read_file(r->stored, r->uris[index], ha, r->are_required);
     char cluster[HF_GC_FILES_PATH_MAX];
 
-    if (status == HF_OK && ha.record == HF_FOREIGN_RECORD &&
+    if (status == HF_OK && ha.record == HF_FOREIGN_RECORD && ha.fallback.size == 0 &&
         hf_ha_path_is_unexplained(r->stored, &ha) &&
         hf_bytes_text(ha.directory, cluster, sizeof cluster)) {
         if (hf_ha_path_is_of_known_cluster(r->stored, &ha))

@@ -41,14 +41,15 @@ struct hf_stored_roots {
     struct hf_gc_refs explained;
     json_t *unexplained;
     bool omits_objects;
-    /* By cluster and job: the time of hf_stored_roots_explain_end, and the HA file of the last checkpoint. */
+    /* By cluster and job: the time of hf_stored_roots_explain_end, the HA file of the last checkpoint, and the directory
+     * of a running job. */
     json_t *ends;
     /* The same without the checkpoint objects. */
     json_t *unexplained_by_flink;
     /* {job ID: time of its newest JAR} of the unexplained JARs from a gap. */
     json_t *submitted;
     bool has_gap_files;
-    /* {cluster ID: store ID} of the unexplained records of other stores. */
+    /* {cluster ID: {"store": ID, "fallback": URI or ""}} of the unexplained records of other stores. */
     json_t *other_stores;
     /* The kinds of unexplained HA files that each job has (stored_starts.c). */
     json_t *starts;

@@ -218,6 +218,9 @@ HF_MUST_USE enum hf_status hf_stored_roots_check_snapshot(const struct hf_stored
                                                           struct hf_error *err);
 /* The ID of a store that was not read and has a submission record in that cluster. NULL: none. */
 const char *hf_stored_roots_other_store(const struct hf_stored_roots *stored, const char *cluster);
+/* The --ha-folder that has the record. For a high-availability.storageDir, it is the placeholder "DIR". */
+const char *hf_stored_roots_record_directory(const struct hf_stored_roots *stored,
+                                             const char *cluster);
 bool hf_stored_roots_has_other_stores(const struct hf_stored_roots *stored);
 /* Writes how to remove the unexplained HA files of a cluster, and returns `out`. */
 const char *hf_stored_roots_advice(const struct hf_stored_roots *stored, const char *cluster,

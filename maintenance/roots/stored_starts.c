@@ -212,7 +212,15 @@ enum hf_status hf_stored_roots_check_snapshot(const struct hf_stored_roots *stor
 
 const char *hf_stored_roots_other_store(const struct hf_stored_roots *stored, const char *cluster)
 {
-    return json_string_value(json_object_get(stored->other_stores, cluster));
+    return json_string_value(
+        json_object_get(json_object_get(stored->other_stores, cluster), "store"));
+}
+
+const char *hf_stored_roots_record_directory(const struct hf_stored_roots *stored,
+                                             const char *cluster)
+{
+    return hf_text_or(hf_json_text(json_object_get(stored->other_stores, cluster), "fallback"),
+                      "DIR");
 }
 
 bool hf_stored_roots_has_other_stores(const struct hf_stored_roots *stored)
@@ -228,8 +236,8 @@ const char *hf_stored_roots_advice(const struct hf_stored_roots *stored, const c
     if (store != NULL)
         snprintf(out, HF_ERROR_TEXT_MAX,
                  "The files are of the metadata store %.32s. If that store is lost or out of use, "
-                 "run `holdfast gc run --ha-folder DIR --holdfast --ended-store %.32s`",
-                 store, store);
+                 "run `holdfast gc run --ha-folder %.300s --holdfast --ended-store %.32s`",
+                 store, hf_stored_roots_record_directory(stored, cluster), store);
     else
         snprintf(out, HF_ERROR_TEXT_MAX,
                  "If the cluster ended a day ago and has not moved, run `holdfast gc run "

@@ -139,7 +139,7 @@ static enum hf_status keep_unexplained(struct hf_surveying *s, struct hf_error *
         const char *store = hf_stored_roots_other_store(stored, cluster);
         if (store != NULL)
             snprintf(note, sizeof note, "cluster %.200s " HF_OTHER_STORE_ADVICE, cluster, store,
-                     store);
+                     hf_stored_roots_record_directory(stored, cluster), store);
         else
             snprintf(note, sizeof note, HF_SURVEY_UNEXPLAINED, cluster);
         d->state = HF_SURVEY_UNKNOWN;

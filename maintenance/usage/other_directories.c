@@ -133,6 +133,17 @@ static enum hf_gc_reason reason_without_job(const struct hf_surveyed *d, const c
     return hf_surveyed_checkpoint(d, id) != NULL ? HF_GC_METADATA : HF_GC_NO_CHECKPOINT;
 }
 
+/* The cleanup of a storageDir does not see a fallback record, which is beside the job's snapshots. */
+static bool is_of_other_store(const struct judging *j, const struct hf_gc_entry *entry)
+{
+    char directory[HF_GC_FILES_PATH_MAX];
+    char uri[HF_GC_FILES_PATH_MAX];
+
+    return hf_gc_path_in(uri, NULL, hf_survey_uri(&j->s->is, &j->d->is, directory), entry->path) ==
+               HF_OK &&
+           hf_stored_roots_holds_ha_file(hf_survey_links_stored(j->s), uri);
+}
+
 static enum hf_status judge_file(void *arg, const struct hf_gc_entry *entry,
                                  enum hf_gc_reason *reason)
 {
@@ -155,6 +166,8 @@ static enum hf_status judge_file(void *arg, const struct hf_gc_entry *entry,
         if (j->s->options->judge_ha_file != NULL &&
             hf_gc_reason_verdict(*reason) == HF_GC_UNCERTAIN)
             j->s->options->judge_ha_file(j->s->options->judge_arg, &j->s->is, d, entry, reason);
+        if (hf_gc_reason_verdict(*reason) == HF_GC_DELETE && is_of_other_store(j, entry))
+            *reason = HF_GC_HA_OTHER_JOB;
     } else if (d->kind == HF_SURVEY_RESULTS) {
         *reason = d->is_expired && hf_layout_is_result(name) ? HF_GC_EXPIRED : HF_GC_HA_RESULT;
     } else if (strcmp(entry->path, "_metadata") == 0 || hf_layout_uuid(name, uuid)) {

@@ -18,7 +18,7 @@ STORAGES = {}, {"in_bucket": True}, {"in_hdfs": True}
 OLD_PLUGIN, PLUGIN = "holdfast-flink", "holdfast-flink (submission-records)"
 
 
-class DaemonRecords(WithRecords):
+class WithRecorder(WithRecords):
     def records(self, job=JOB_A, store=None):
         return sorted(glob.glob(f"{self.storage.ha_directory}/blue/blob/job_{job}/blob_holdfast-{store or self.own_store()}-*"))
 
@@ -34,6 +34,14 @@ class DaemonRecords(WithRecords):
     def submit(self, restore_path="", job_id=JOB_A, agent=None):
         job = PluginJob(self, "blue", job_id, self.cp1, submit=False)
         job.session.call("PUT", f"/graphs/{job_id}", flink_format.job_graph("blue", claims=restore_path and self.uri(restore_path)), agent and {"User-Agent": agent})
+        return job
+
+    def submit_with_jar(self, has_file=True):
+        """The job graph lists its JAR."""
+        if has_file:
+            self.jar("blue", f"job_{JOB_A}")
+        job = PluginJob(self, "blue", JOB_A, self.cp1, submit=False)
+        job.session.call("PUT", f"/graphs/{JOB_A}", recovery_files.graph(JOB_A, [b"a jar"]))
         return job
 
     def use_store(self, name, **settings):
@@ -61,6 +69,20 @@ class DaemonRecords(WithRecords):
         self.clock.advance(wall=HOUR)
         return jar, checkpoint
 
+    def set_aside(self, how):
+        if how == "quarantine":
+            self.daemon.lead("blue", self.cp1, self.uri(self.storage.ha_directory), "owner-next").close()
+        else:
+            self.prepare(how, "delete", "blue", *((JOB_A,) if how == "jobs" else ()), "--yes")
+
+    def expire_trash(self):
+        self.clock.advance(wall=8 * DAY)
+        self.daemon.run_timers(HOUR, rounds=2)
+        self.assertEqual(self.daemon.get("/v1/trash")["trash"], [])
+        self.wait_for_records()
+
+
+class DaemonRecords(WithRecorder):
     def test_a_retirement_on_the_original_daemon_keeps_a_cluster_that_was_restored_elsewhere(self):
         for storage in STORAGES:
             self.sandbox.reset({}, **storage)
@@ -105,18 +127,6 @@ class DaemonRecords(WithRecords):
         self.prepare("backup", f"{self.sandbox.work}/backup")
         restore = self.prepare("restore", f"{self.sandbox.work}/backup", "--to", f"file://{self.sandbox.work}/restored")
         self.assertEqual(restore.output.split()[-1], self.own_store())
-
-    def set_aside(self, how):
-        if how == "quarantine":
-            self.daemon.lead("blue", self.cp1, self.uri(self.storage.ha_directory), "owner-next").close()
-        else:
-            self.prepare(how, "delete", "blue", *((JOB_A,) if how == "jobs" else ()), "--yes")
-
-    def expire_trash(self):
-        self.clock.advance(wall=8 * DAY)
-        self.daemon.run_timers(HOUR, rounds=2)
-        self.assertEqual(self.daemon.get("/v1/trash")["trash"], [])
-        self.wait_for_records()
 
     def test_a_retirement_on_the_original_daemon_keeps_the_quarantines_and_the_trash_of_a_restored_store(self):
         for storage, how in itertools.product(STORAGES[:2], ("jobs", "clusters", "quarantine")):
@@ -222,6 +232,7 @@ class DaemonRecords(WithRecords):
         for agent, count in ("holdfast-flink", 1), ("holdfast-flink (submission-records)", 0):
             self.sandbox.reset({})
             used, _ = self.savepoints()
+            self.jar("blue", f"job_{JOB_A}")
             self.wait_for_records()
             self.submit(used, agent=agent)
             self.daemon.run_timers(0)
@@ -346,15 +357,14 @@ class DaemonRecords(WithRecords):
             self.assertEqual(self.records(), [])
 
     def test_an_empty_mount_point_gets_no_record_of_a_job_that_has_had_files_there(self):
-        for is_restored in False, True:
+        for has_object in False, True:
             self.sandbox.reset({})
-            if is_restored:
-                self.submit(self.savepoints()[0]).suspend()
-                self.wait_for_records()
-            else:
+            if has_object:
                 self.stopped_job()
+            else:
+                self.submit_with_jar().suspend()
             shutil.rmtree(f"{self.storage.ha_directory}/blue")
-            self.restore() if is_restored else self.sandbox.restart_daemon()
+            self.sandbox.restart_daemon()
             self.assertEqual((self.wait_for_records()["failing"], os.listdir(self.storage.ha_directory)), (1, []))
 
     def test_a_stopped_job_beside_another_store_gets_its_record_back_within_a_minute(self):
@@ -394,17 +404,6 @@ class DaemonRecords(WithRecords):
         self.prepare("clusters", "delete", "blue", "--with-files", "--unclaimed", "--yes")
         self.assert_exist(jar, *moved)
 
-    def test_an_application_without_ha_files_gets_a_record_if_its_state_shows_the_mount(self):
-        for has_checkpoint, exists in itertools.product((False, True), repeat=2):
-            self.sandbox.reset({})
-            if exists:
-                os.makedirs(self.storage.ha_directory, exist_ok=True)
-            used = "" if has_checkpoint else self.savepoints()[0]
-            job = self.submit(used)
-            if has_checkpoint:
-                job.complete(1)
-            self.assertEqual((self.wait_for_records()["failing"], self.restore_paths()), (0, [used and self.uri(used)]))
-
     def test_a_daemon_that_returns_with_a_stale_leader_keeps_the_record_of_the_moved_job(self):
         for pause in 60, HOUR:
             self.sandbox.reset({})
@@ -442,7 +441,7 @@ class DaemonRecords(WithRecords):
             if cause != "not mounted":
                 self.jar("green", f"job_{JOB_B}")
                 os.chmod(self.storage.ha_directory, 0o1777 if cause == "sticky" else 0o777)
-            self.submit()
+            self.submit_with_jar(has_file=False)
             self.assertEqual((self.wait_for_records()["failing"], os.path.exists(f"{self.storage.ha_directory}/blue")), (1, False), cause)
             self.assertIn(f"job {JOB_A} of cluster default/blue", self.prepare("gc", "status").output)
             self.assertIn(b"\nholdfast_gc_failing_records 1\n", self.daemon.get("/metrics"))

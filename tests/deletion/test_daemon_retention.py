@@ -35,7 +35,8 @@ class DaemonRetention(Retention):
 
     def remove_ha_files(self):
         """The submission record of a job that the store lacks would keep the job beyond the wait."""
-        shutil.rmtree(self.storage.ha_directory, ignore_errors=True)
+        for directory in self.storage.ha_directory, f"{self.cp1}/.holdfast-records":
+            shutil.rmtree(directory, ignore_errors=True)
 
     def trash(self):
         return sorted(path for path in self.storage.snapshot() if "/.holdfast/trash/" in path)

@@ -234,6 +234,7 @@ class Claims(Evidence):
             claimed = blue.complete(2, lent)
             self.daemon.run_timers(rounds=2)  # the daemon schedules the job's sweeps
             blue.cancel()
+            self.daemon.run_timers(rounds=2)  # the daemon removes the job's submission record
             green = self.checkpoint(f"{self.cp2}/{JOB_B}", 3, lent)
             shutil.rmtree(claimed)
             command(self.deep)

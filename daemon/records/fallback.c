@@ -1,0 +1,123 @@
+#include "daemon/records/fallback.h"
+
+#include "base/uri.h"
+#include "gc/formats/ha_files.h"
+#include "gc/formats/submission_record.h"
+#include "maintenance/inventory/tree/names.h"
+#include "maintenance/roots/locations.h"
+
+#include <string.h>
+
+/* Writes the directory of the snapshot's job or mirror series, or else of the snapshot. False: it is no absolute URI. */
+static bool home_of(const char *snapshot, char out[HF_GC_FILES_PATH_MAX], bool *out_is_snapshot)
+{
+    char parent[HF_GC_FILES_PATH_MAX];
+
+    if (snapshot[0] == '\0' ||
+        !hf_location_spell(hf_restore_directory(HF_BYTES_OF_STRING(snapshot)), out) ||
+        (out[0] != '/' && !hf_uri_is_remote(out)))
+        return false;
+    hf_location_parent(out, parent);
+    const struct hf_bytes name = HF_BYTES_OF_STRING(hf_location_name(parent));
+    *out_is_snapshot = !hf_gc_job_is_valid(name) && !hf_name_is_series(name);
+    if (!*out_is_snapshot)
+        memcpy(out, parent, sizeof parent);
+    return true;
+}
+
+void hf_fallback_parent(const char *snapshot, char out[HF_GC_FILES_PATH_MAX])
+{
+    if (home_of(snapshot, out, &(bool){false}))
+        hf_location_parent(out, out);
+    else
+        out[0] = '\0';
+}
+
+/* The path comes from a user's job. A snapshot there also shows that its file system is mounted. */
+static enum hf_status check_snapshot(const struct hf_record_job *job, const char *home,
+                                     bool is_snapshot, struct hf_error *err)
+{
+    char directory[HF_GC_FILES_PATH_MAX];
+    char path[HF_GC_FILES_PATH_MAX];
+    struct hf_gc_files *files;
+    struct hf_gc_entry entry;
+
+    enum hf_status status = hf_files_by_uri_find(job->storages, home, &files, directory, err);
+    if (status != HF_OK || (files->ops->flat && !is_snapshot))
+        return status;
+    status = hf_gc_path(path, err, "%s%s", directory, is_snapshot ? "/_metadata" : "");
+    if (status == HF_OK)
+        status = files->ops->stat(files, path, &entry, err);
+    return status == HF_NOT_FOUND
+               ? hf_error_set(err, status, "%.200s does not exist, or is not mounted here", path)
+               : status;
+}
+
+/* "/<cluster ID>/blob/job_<job ID>" */
+static const char *end_of(const char *directory)
+{
+    const char *at = strchr(directory, '\0');
+
+    for (int slashes = 0; at > directory && slashes < 3;)
+        slashes += *--at == '/';
+    return at;
+}
+
+static enum hf_status write_beside(const struct hf_record_job *job, const char *snapshot,
+                                   char out[HF_GC_FILES_PATH_MAX], struct hf_error *err)
+{
+    char parent[HF_GC_FILES_PATH_MAX];
+    struct hf_record_job there = *job;
+    struct hf_record_outcome outcome;
+    char home[HF_GC_FILES_PATH_MAX];
+    bool is_snapshot;
+
+    if (!home_of(snapshot, home, &is_snapshot))
+        return hf_error_set(err, HF_INVALID, "%.200s is not an absolute path", snapshot);
+    hf_location_parent(home, parent);
+    enum hf_status status =
+        hf_gc_path(out, err, "%.*s/" HF_FALLBACK_RECORDS "%s", (int)hf_path_size(parent, 0), parent,
+                   end_of(job->directory));
+    there.directory = out;
+    there.creation = HF_RECORD_ALWAYS;
+    /* An undo can bring back a snapshot from the trash. */
+    if (status != HF_OK || hf_record_files_exist(&there))
+        return status;
+    status = check_snapshot(job, home, is_snapshot, err);
+    return status == HF_OK ? hf_record_files_write(&there, &outcome, err) : status;
+}
+
+enum hf_status hf_fallback_write(const struct hf_record_job *job, const char *checkpoint,
+                                 struct hf_fallback *out, struct hf_error *err)
+{
+    const char *restore_path = job->restore_path;
+    char own[HF_GC_FILES_PATH_MAX];
+    char restored[HF_GC_FILES_PATH_MAX];
+
+    *out = (struct hf_fallback){.at = {""}};
+    if (checkpoint[0] == '\0' && restore_path == NULL)
+        return hf_error_set(err, HF_INVALID, "the job's restore path is unknown");
+    if (checkpoint[0] == '\0')
+        return restore_path[0] != '\0' ? write_beside(job, restore_path, out->at[1], err) : HF_OK;
+    hf_fallback_parent(checkpoint, own);
+    hf_fallback_parent(restore_path != NULL ? restore_path : "", restored);
+    /* The job recovers from its checkpoint, so its restore path may be gone or read-only by now. */
+    if (restored[0] != '\0' && strcmp(own, restored) != 0)
+        (void)write_beside(job, restore_path, out->at[1], &(struct hf_error){0});
+    return write_beside(job, checkpoint, out->at[0], err);
+}
+
+enum hf_status hf_fallback_remove(const struct hf_record_job *job,
+                                  const struct hf_fallback *fallback,
+                                  const struct hf_store_gaps *gaps, struct hf_error *err)
+{
+    struct hf_record_job there = *job;
+    enum hf_status status = HF_OK;
+
+    for (size_t i = 0; i < HF_COUNT_OF(fallback->at); i++) {
+        there.directory = fallback->at[i];
+        if (there.directory[0] != '\0' && hf_record_files_remove(&there, gaps, err) != HF_OK)
+            status = err->status;
+    }
+    return status;
+}

@@ -1,0 +1,27 @@
+/* daemon/records/fallback.h: keeps a job's submission record beside its snapshots, for a job whose record in
+ * high-availability.storageDir is missing or may be on the wrong file system. Each cleanup of those snapshots searches
+ * their directory, and so finds the record. */
+#ifndef HF_DAEMON_RECORDS_FALLBACK_H
+#define HF_DAEMON_RECORDS_FALLBACK_H
+
+#include "maintenance/executor/record_files.h"
+
+/* The job's directories below HF_FALLBACK_RECORDS, for its newest checkpoint and for its restore path. "": none. */
+struct hf_fallback {
+    char at[2][HF_GC_FILES_PATH_MAX];
+};
+
+/* Writes the directory in which the fallback for a snapshot is created, or "" for no snapshot. Performs no I/O. */
+void hf_fallback_parent(const char *snapshot, char out[HF_GC_FILES_PATH_MAX]);
+
+/* `checkpoint` is the job's newest, or "". A job without any snapshot needs no record. Blocks. */
+HF_MUST_USE enum hf_status hf_fallback_write(const struct hf_record_job *job,
+                                             const char *checkpoint, struct hf_fallback *out,
+                                             struct hf_error *err);
+/* As hf_record_files_remove. Blocks. */
+HF_MUST_USE enum hf_status hf_fallback_remove(const struct hf_record_job *job,
+                                              const struct hf_fallback *fallback,
+                                              const struct hf_store_gaps *gaps,
+                                              struct hf_error *err);
+
+#endif
