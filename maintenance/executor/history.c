@@ -718,10 +718,9 @@ static enum hf_status check_not_needed(void *arg, const struct hf_gc_plan_entry 
     }
     if (status == HF_OK && need.root != NULL && need.root->ended_ms != 0)
         status = hf_recheck_file(&c->own, path, &need, c->walk->err);
+    struct hf_recheck *recheck = is_shared && !p->is_shared_too_large ? &p->shared : &c->own;
     const struct hf_stored_waiting *waiting =
-        status == HF_OK && need.kind == HF_NOT_NEEDED
-            ? awaiting_job(c, is_shared && !p->is_shared_too_large ? &p->shared : &c->own, entry)
-            : NULL;
+        status == HF_OK && need.kind == HF_NOT_NEEDED ? awaiting_job(c, recheck, entry) : NULL;
     if (status != HF_OK || (need.root == NULL && waiting == NULL) ||
         (need.kind == HF_NEED_UNKNOWN && HF_MUTANT(purge_ignores_unreadable_roots)))
         return status;
@@ -742,8 +741,8 @@ static enum hf_status check_not_needed(void *arg, const struct hf_gc_plan_entry 
         else if (need.kind == HF_NEEDED && strcmp(need.root->source, HF_SOURCE_STORAGE) == 0 &&
                  need.root->cluster[0] != '\0')
             snprintf(held->why + used, sizeof held->why - used,
-                     ". If a crash has left those HA files, delete them first with `holdfast gc "
-                     "run --ha-folder DIR`, and name all HA services");
+                     ". Name that cluster's HA service, or delete its HA files first. %s",
+                     hf_recheck_advice(recheck, need.root->cluster, (char[HF_ERROR_TEXT_MAX]){0}));
     }
     return HF_EXISTS;
 }

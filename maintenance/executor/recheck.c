@@ -215,6 +215,12 @@ enum hf_status hf_recheck_file(struct hf_recheck *r, const char *path, struct hf
     return HF_OK;
 }
 
+const char *hf_recheck_advice(const struct hf_recheck *r, const char *cluster,
+                              char out[HF_ERROR_TEXT_MAX])
+{
+    return r->stored != NULL ? hf_stored_roots_advice(r->stored, cluster, out) : "";
+}
+
 struct hf_stored_waiting hf_recheck_waiting(const struct hf_recheck *r, uint64_t until_ms)
 {
     return r->stored != NULL ? hf_stored_roots_waiting(r->stored, until_ms)

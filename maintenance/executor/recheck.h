@@ -76,6 +76,9 @@ struct hf_recheck {
  * nothing more may be deleted. */
 HF_MUST_USE enum hf_status hf_recheck_file(struct hf_recheck *recheck, const char *path,
                                            struct hf_need *out, struct hf_error *err);
+/* hf_stored_roots_advice of the search that hf_recheck_file has made. */
+const char *hf_recheck_advice(const struct hf_recheck *recheck, const char *cluster,
+                              char out[HF_ERROR_TEXT_MAX]);
 /* hf_stored_roots_waiting of the search that hf_recheck_file has made. */
 struct hf_stored_waiting hf_recheck_waiting(const struct hf_recheck *recheck, uint64_t until_ms);
 /* hf_references_not_checked of the last load, or else what the search of the storage left out. */

@@ -49,6 +49,17 @@ class SubmissionRecords(WithRecords):
             self.assert_intact(used)
             self.assert_exist(record)
 
+    def test_the_command_that_a_blocked_purge_suggests_removes_the_record(self):
+        used, _ = self.savepoints()
+        self.prune()
+        self.record("blue", JOB_A, used, self.own_store())
+        self.clock.advance(wall=8 * DAY)
+        purge = "gc", "purge", "--folder", self.storage.root, "--holdfast", "--yes"
+        refusal = self.holdfast(*purge)
+        self.assertEqual(refusal.code, 5)
+        self.prepare(*SUGGESTED.search(refusal.output)[1].replace("DIR", self.storage.ha_directory).split(), "--yes")
+        self.prepare(*purge)
+
     def test_a_job_that_has_moved_keeps_its_restore_path_in_each_state_of_the_first_daemon(self):
         for state, moved in itertools.product(("without checkpoint", "stopped", "ended", "idle leader", "deleted"), (JOB_A, JOB_B)):
             self.sandbox.reset({})
