@@ -5,6 +5,7 @@
 #include "gc/formats/submission_record.h"
 #include "maintenance/inventory/tree/names.h"
 #include "maintenance/roots/locations.h"
+#include "maintenance/storage/confinement.h"
 
 #include <string.h>
 
@@ -63,6 +64,22 @@ static const char *end_of(const char *directory)
     return at;
 }
 
+/* A restore path can be a symbolic link. Cleanups search around its target, and may not see the link. */
+static const char *resolve(const char *snapshot, char out[HF_GC_FILES_PATH_MAX])
+{
+    struct hf_location location;
+    bool is_snapshot;
+
+    if (snapshot == NULL || !home_of(snapshot, out, &is_snapshot) || !is_snapshot ||
+        out[0] != '/' || hf_confinement_check(out, &(struct hf_error){0}) != HF_OK ||
+        !hf_location_init(&location, out))
+        return snapshot;
+    const bool is_link = strcmp(location.resolved, out) != 0 &&
+                         hf_gc_path(out, NULL, "%s", location.resolved) == HF_OK;
+    hf_location_release(&location);
+    return is_link ? out : snapshot;
+}
+
 static enum hf_status write_beside(const struct hf_record_job *job, const char *snapshot,
                                    char out[HF_GC_FILES_PATH_MAX], struct hf_error *err)
 {
@@ -90,11 +107,16 @@ static enum hf_status write_beside(const struct hf_record_job *job, const char *
 enum hf_status hf_fallback_write(const struct hf_record_job *job, const char *checkpoint,
                                  struct hf_fallback *out, struct hf_error *err)
 {
-    const char *restore_path = job->restore_path;
+    char targets[2][HF_GC_FILES_PATH_MAX];
+    const char *restore_path = resolve(job->restore_path, targets[0]);
+    struct hf_record_job resolved = *job;
     char own[HF_GC_FILES_PATH_MAX];
     char restored[HF_GC_FILES_PATH_MAX];
 
     *out = (struct hf_fallback){.at = {""}};
+    resolved.restore_path = restore_path;
+    job = &resolved;
+    checkpoint = resolve(checkpoint, targets[1]);
     if (checkpoint[0] == '\0' && restore_path == NULL)
         return hf_error_set(err, HF_INVALID, "the job's restore path is unknown");
     if (checkpoint[0] == '\0')

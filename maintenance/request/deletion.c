@@ -132,7 +132,17 @@ static enum hf_status check_borrowers(const struct hf_deletion_request *request,
     const struct hf_error *why = &hf_stored_roots_extent(evidence->stored)->yarn;
     if (why->status != HF_OK && hf_services_lack_yarn(&evidence->roots.services))
         return hf_error_set(err, why->status, "not checked: %s", why->text);
-    return status;
+    const char *cluster =
+        status == HF_OK && hf_stored_roots_pointer(evidence->stored, request->uri) == NULL
+            ? hf_stored_roots_user(evidence->stored, request->target->uri, request->folder)
+            : NULL;
+    if (cluster == NULL)
+        return status;
+    return hf_error_set(
+        err, HF_CONFLICT,
+        "cluster %.60s has HA files that lead to this checkpoint by another path, "
+        "and that no named HA service explains. Name its service. %s",
+        cluster, hf_stored_roots_advice(evidence->stored, cluster, (char[HF_ERROR_TEXT_MAX]){0}));
 }
 
 static enum hf_status look(const struct hf_deletion_request *request, uint64_t *out_written_ms,

@@ -372,6 +372,23 @@ static bool note_start(struct hf_stored_roots *stored, const struct hf_ha_path *
                                  pointer);
 }
 
+/* A restore path can be a symbolic link, whose name shows neither the job nor the checkpoint. */
+static void spell_snapshot(const char *pointer, char out[HF_GC_FILES_PATH_MAX])
+{
+    struct hf_location location;
+
+    if (pointer[0] == '\0' || !hf_location_spell(HF_BYTES_OF_STRING(pointer), out))
+        return;
+    size_t at = strlen(out);
+    if (out[0] == '/' && !hf_gc_path_job(HF_BYTES_OF_STRING(out), &at) &&
+        hf_location_init(&location, out)) {
+        hf_text_copy(out, HF_GC_FILES_PATH_MAX, location.resolved);
+        hf_location_release(&location);
+    }
+    if (strcmp(hf_location_name(out), "_metadata") == 0)
+        hf_location_parent(out, out);
+}
+
 static enum hf_status read_file(struct hf_stored_roots *stored, const char *uri,
                                 struct hf_ha_path ha, bool is_required)
 {
@@ -404,9 +421,7 @@ static enum hf_status read_file(struct hf_stored_roots *stored, const char *uri,
     if (ha.job[0] == '\0' && (has_failed || why.status == HF_CORRUPT) &&
         !hf_ha_path_is_of_listed_cluster(stored, &ha))
         note_unattributed(stored, &ha, uri, &why);
-    if (pointer[0] != '\0' && hf_location_spell(HF_BYTES_OF_STRING(pointer), directory) &&
-        strcmp(hf_location_name(directory), "_metadata") == 0)
-        hf_location_parent(directory, directory);
+    spell_snapshot(pointer, directory);
     size_t at = strlen(directory);
     if (hf_gc_path_job(HF_BYTES_OF_STRING(directory), &at))
         memcpy(owner, directory + at, HF_GC_JOB_SIZE);

@@ -488,6 +488,20 @@ struct hf_need hf_stored_roots_find(struct hf_stored_roots *stored, const char *
     return hf_references_find_path(stored->index, storage_uri, path);
 }
 
+const char *hf_stored_roots_user(struct hf_stored_roots *stored, const char *storage_uri,
+                                 const char *path)
+{
+    char metadata[HF_GC_FILES_PATH_MAX];
+
+    if (json_object_size(stored->pointed) == 0 ||
+        hf_gc_path_in(metadata, NULL, path, "_metadata") != HF_OK)
+        return NULL;
+    const struct hf_root *root = hf_stored_roots_find(stored, storage_uri, metadata, NULL).root;
+    return root != NULL && root->state == HF_ROOT_DECLARED && root->cluster[0] != '\0'
+               ? root->cluster
+               : NULL;
+}
+
 const char *hf_stored_roots_unexplained(const struct hf_stored_roots *stored, const char *job,
                                         bool counts_objects)
 {

@@ -137,6 +137,10 @@ void hf_stored_roots_expect(struct hf_stored_roots *stored, const char *job_uri,
  * The result is valid until the next reading. */
 struct hf_need hf_stored_roots_find(struct hf_stored_roots *stored, const char *storage_uri,
                                     const char *path, const char *except);
+/* The cluster whose unexplained HA files lead to the snapshot in the directory `path` under any name, such as that of
+ * a bind mount. NULL: none. The result is valid until the next reading. */
+const char *hf_stored_roots_user(struct hf_stored_roots *stored, const char *storage_uri,
+                                 const char *path);
 /* The ID of a cluster whose HA files reference this job, and that no source explains. NULL: none.
  * Without `counts_objects`, the plugin's checkpoint objects alone are no evidence. */
 const char *hf_stored_roots_unexplained(const struct hf_stored_roots *stored, const char *job,

@@ -103,11 +103,41 @@ static uint64_t lost_submission_ms(const struct hf_surveying *s)
     return restored_ms > submitted_ms ? restored_ms - 1 : submitted_ms;
 }
 
+/* NULL: no unexplained HA file leads to a checkpoint of the job. */
+static const char *user_of(struct hf_surveying *s, const struct hf_survey_directory *d)
+{
+    char directory[HF_GC_FILES_PATH_MAX];
+    char path[HF_GC_FILES_PATH_MAX];
+    const char *cluster = hf_stored_roots_unexplained(s->links->stored, d->job, true);
+
+    hf_survey_path(&s->is, d, directory);
+    for (size_t i = 0; cluster == NULL && i < d->checkpoint_count; i++) {
+        if (hf_gc_path(path, NULL, "%s/chk-%" PRIu64, directory, d->checkpoints[i].id) == HF_OK)
+            cluster = hf_stored_roots_user(s->links->stored, s->is.uri, path);
+    }
+    return cluster;
+}
+
+const char *hf_survey_links_explain(struct hf_surveying *s, const char *cluster)
+{
+    const struct hf_stored_roots *stored = s->links->stored;
+    const char *store = hf_stored_roots_other_store(stored, cluster);
+    char note[HF_ERROR_TEXT_MAX];
+
+    if (store != NULL)
+        snprintf(note, sizeof note, "cluster %.200s " HF_OTHER_STORE_ADVICE, cluster, store,
+                 hf_stored_roots_record_directory(stored, cluster), store);
+    else
+        snprintf(note, sizeof note, HF_SURVEY_UNEXPLAINED, cluster);
+    const char *text = hf_text_or(hf_surveying_text(s, note), "");
+    s->is.unexplained = hf_text_or(s->is.unexplained, text);
+    return text;
+}
+
 /* A job has not ended while HA files that no source explains reference it. */
 static enum hf_status keep_unexplained(struct hf_surveying *s, struct hf_error *err)
 {
     struct hf_stored_roots *stored = s->links->stored;
-    char note[HF_ERROR_TEXT_MAX];
     bool may_expire = false;
 
     for (size_t i = 0; i < s->is.count; i++) {
@@ -127,25 +157,18 @@ static enum hf_status keep_unexplained(struct hf_surveying *s, struct hf_error *
     s->is.has_gap_files = hf_stored_roots_has_gap_files(stored);
     for (size_t i = 0; status == HF_OK && i < s->job_count; i++) {
         struct hf_survey_directory *d = &s->jobs[i]->is;
-        const char *cluster = hf_stored_roots_unexplained(stored, d->job, true);
         const char *unfollowed = hf_stored_roots_unfollowed(stored, d->job);
         if (unfollowed != NULL && d->state == HF_SURVEY_ENDED) {
             hf_surveying_skip(s, unfollowed, false);
             d->state = HF_SURVEY_UNKNOWN;
             d->note = hf_text_or(hf_surveying_text(s, unfollowed), "");
         }
-        if (cluster == NULL || d->state != HF_SURVEY_ENDED)
+        const char *cluster = d->state == HF_SURVEY_ENDED ? user_of(s, d) : NULL;
+        if (cluster == NULL)
             continue;
-        const char *store = hf_stored_roots_other_store(stored, cluster);
-        if (store != NULL)
-            snprintf(note, sizeof note, "cluster %.200s " HF_OTHER_STORE_ADVICE, cluster, store,
-                     hf_stored_roots_record_directory(stored, cluster), store);
-        else
-            snprintf(note, sizeof note, HF_SURVEY_UNEXPLAINED, cluster);
         d->state = HF_SURVEY_UNKNOWN;
         d->cluster = hf_text_or(hf_surveying_text(s, cluster), "");
-        d->note = hf_text_or(hf_surveying_text(s, note), "");
-        s->is.unexplained = hf_text_or(s->is.unexplained, d->note);
+        d->note = hf_survey_links_explain(s, cluster);
     }
     return status;
 }

@@ -27,6 +27,8 @@ HF_MUST_USE enum hf_status hf_survey_links_complete(struct hf_surveying *s, stru
 HF_MUST_USE enum hf_status hf_survey_links_read_blocked(struct hf_surveying *s,
                                                         struct hf_error *err);
 
+/* Returns the note for a directory that the unexplained HA files of this cluster keep. The survey reports the first one. */
+const char *hf_survey_links_explain(struct hf_surveying *s, const char *cluster);
 /* What was read. */
 struct hf_stored_roots *hf_survey_links_stored(const struct hf_surveying *s);
 

@@ -112,7 +112,10 @@ static void review_savepoint(struct judging *j)
         hf_surveying_skip(j->s, note, false);
         note = hf_surveying_text(j->s, note);
     } else if (j->s->blocked != NULL || hf_records_each(&j->d->records, find_claim, j) != HF_OK) {
-        note = hf_text_or(j->s->blocked, "a checkpoint references its files");
+        const char *cluster =
+            hf_stored_roots_user(hf_survey_links_stored(j->s), j->s->is.uri, path);
+        note = cluster != NULL ? hf_survey_links_explain(j->s, cluster)
+                               : hf_text_or(j->s->blocked, "a checkpoint references its files");
     } else if (hf_records_each(&j->d->records, find_need, j) != HF_OK) {
         note = hf_surveying_text(j->s, hf_need_text(&j->need, why, sizeof why));
     } else {

@@ -253,3 +253,37 @@ class FallbackRecords(WithRecorder):
             self.checkpoint(f"{self.cp2}/{JOB_C}", number)
             self.holdfast(*line)
         self.assertEqual(sorted(flink_format.checkpoint_number(each.read_bytes()) for each in Path(self.storage.root, "mirror").rglob("_metadata")), [1, 4], self.explain(""))
+
+    def test_a_restore_path_through_a_link_keeps_the_whole_checkpoint(self):
+        for evidence, linked in itertools.product(("fallback", "record", "job graph"), ("checkpoint", "job", "metadata")):
+            self.begin("empty mount point")
+            self.checkpoint(f"{self.cp2}/{JOB_C}", 5, [self.state_file(f"{self.cp2}/{JOB_C}/shared")])
+            used, link = f"{self.cp2}/{JOB_C}/chk-5", f"{self.sandbox.work}/home/latest"
+            os.symlink({"checkpoint": used, "job": os.path.dirname(used), "metadata": used + "/_metadata"}[linked], link)
+            path = link + "/chk-5" * (linked == "job")
+            if evidence == "fallback":
+                self.submit(path)
+                self.assertEqual(self.wait_for_records()["failing"], 0)
+                self.assertEqual([each.split("/.holdfast-records")[0] for each in self.fallbacks()], [self.cp2])
+            elif evidence == "record":
+                self.record("blue", JOB_A, path)
+            else:
+                self.storage.write(f"{self.storage.ha_directory}/blue/submittedJobGraph0123456789ab", flink_format.job_graph("blue", claims=self.uri(path)))
+            self.leave()
+            self.clock.advance(wall=400 * DAY)
+            self.prune()
+            self.assertEqual(self.holdfast("checkpoints", "delete", used, "--ended", "--delete", "--holdfast", "--yes").code, 5, self.explain(evidence + linked))
+            self.assert_intact(used)
+
+    def test_a_savepoint_behind_a_link_is_kept_where_the_link_is_not_visible(self):
+        self.begin("empty mount point")
+        used, unused = self.savepoints()
+        os.symlink(used, link := f"{self.sandbox.work}/home/latest")
+        self.submit(link)
+        self.wait_for_records()
+        self.leave()
+        os.remove(link)
+        result = self.prepare("prune", os.path.dirname(used), "--savepoints-older-than", "30d", "--older-than", "30d", "--holdfast", "--yes")
+        self.assert_intact(used)
+        self.assert_deleted(unused + "/_metadata")
+        self.assertIn(os.path.dirname(used) + "/.holdfast-records", SUGGESTED.search(result.output)[1].split())
