@@ -113,7 +113,7 @@ static const char *advice_for(const struct hf_hdfs_op *op, const char *exception
         const char *exception;
         const char *advice;
     } table[] = {
-        {"AccessControlException", "; check hdfs.user and the owner of the directory in 'store'"},
+        {"AccessControlException", "; check hdfs.user and the permissions of that directory"},
         {"SecurityException", "; check hdfs.kerberos.keytab or hdfs.delegation-token-file"},
         {"InvalidToken", "; check hdfs.delegation-token-file"},
         {"AuthenticationException", "; check hdfs.kerberos.keytab, or run kinit"},

@@ -7,6 +7,7 @@
 #include "maintenance/roots/locations.h"
 #include "maintenance/storage/confinement.h"
 
+#include <stdio.h>
 #include <string.h>
 
 /* Writes the directory of the snapshot's job or mirror series, or else of the snapshot. False: it is no absolute URI. */
@@ -104,17 +105,30 @@ static enum hf_status write_beside(const struct hf_record_job *job, const char *
     return status == HF_OK ? hf_record_files_write(&there, &outcome, err) : status;
 }
 
-enum hf_status hf_fallback_write(const struct hf_record_job *job, const char *checkpoint,
-                                 struct hf_fallback *out, struct hf_error *err)
+/* Clusters in two namespaces can have the same cluster ID, job ID and restore path. Returns `out`. */
+static const char *tag_of(const char *cluster, char out[HF_RECORD_TAG_SIZE])
+{
+    char digest[HF_DIGEST_SIZE];
+
+    hf_digest_of(HF_BYTES_OF_STRING(cluster), digest);
+    snprintf(out, HF_RECORD_TAG_SIZE, "-%.16s", digest);
+    return out;
+}
+
+enum hf_status hf_fallback_write(const struct hf_record_job *job, const char *cluster,
+                                 const char *checkpoint, struct hf_fallback *out,
+                                 struct hf_error *err)
 {
     char targets[2][HF_GC_FILES_PATH_MAX];
     const char *restore_path = resolve(job->restore_path, targets[0]);
     struct hf_record_job resolved = *job;
+    char tag[HF_RECORD_TAG_SIZE];
     char own[HF_GC_FILES_PATH_MAX];
     char restored[HF_GC_FILES_PATH_MAX];
 
     *out = (struct hf_fallback){.at = {""}};
     resolved.restore_path = restore_path;
+    resolved.tag = tag_of(cluster, tag);
     job = &resolved;
     checkpoint = resolve(checkpoint, targets[1]);
     if (checkpoint[0] == '\0' && restore_path == NULL)
@@ -129,13 +143,15 @@ enum hf_status hf_fallback_write(const struct hf_record_job *job, const char *ch
     return write_beside(job, checkpoint, out->at[0], err);
 }
 
-enum hf_status hf_fallback_remove(const struct hf_record_job *job,
+enum hf_status hf_fallback_remove(const struct hf_record_job *job, const char *cluster,
                                   const struct hf_fallback *fallback,
                                   const struct hf_store_gaps *gaps, struct hf_error *err)
 {
     struct hf_record_job there = *job;
     enum hf_status status = HF_OK;
+    char tag[HF_RECORD_TAG_SIZE];
 
+    there.tag = tag_of(cluster, tag);
     for (size_t i = 0; i < HF_COUNT_OF(fallback->at); i++) {
         there.directory = fallback->at[i];
         if (there.directory[0] != '\0' && hf_record_files_remove(&there, gaps, err) != HF_OK)

@@ -14,12 +14,12 @@ struct hf_fallback {
 /* Writes the directory in which the fallback for a snapshot is created, or "" for no snapshot. Performs no I/O. */
 void hf_fallback_parent(const char *snapshot, char out[HF_GC_FILES_PATH_MAX]);
 
-/* `checkpoint` is the job's newest, or "". A job without any snapshot needs no record. Blocks. */
-HF_MUST_USE enum hf_status hf_fallback_write(const struct hf_record_job *job,
+/* `cluster` is the path of the job's cluster. `checkpoint` is the job's newest, or "". A job without any snapshot needs no record. Blocks. */
+HF_MUST_USE enum hf_status hf_fallback_write(const struct hf_record_job *job, const char *cluster,
                                              const char *checkpoint, struct hf_fallback *out,
                                              struct hf_error *err);
 /* As hf_record_files_remove. Blocks. */
-HF_MUST_USE enum hf_status hf_fallback_remove(const struct hf_record_job *job,
+HF_MUST_USE enum hf_status hf_fallback_remove(const struct hf_record_job *job, const char *cluster,
                                               const struct hf_fallback *fallback,
                                               const struct hf_store_gaps *gaps,
                                               struct hf_error *err);

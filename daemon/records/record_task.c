@@ -13,6 +13,7 @@ void hf_record_order_wire(struct hf_wire *w, struct hf_record_order *order)
     hf_wire_borrowed(w, &order->job.directory);
     hf_wire_borrowed(w, &order->job.store_id);
     HF_WIRE(w, order->job.creation);
+    hf_wire_borrowed(w, &order->cluster);
     hf_wire_bytes(w, &order->graph);
     hf_wire_borrowed(w, &order->checkpoint);
     HF_WIRE(w, order->has_object);
@@ -56,7 +57,8 @@ static enum hf_status records_write(const struct hf_record_order *order,
                              job.creation != HF_RECORD_BESIDE_FILES &&
                              !HF_MUTANT(records_have_no_fallback);
     if (result->needs_fallback)
-        second.status = hf_fallback_write(&job, order->checkpoint, &result->fallback, &second);
+        second.status =
+            hf_fallback_write(&job, order->cluster, order->checkpoint, &result->fallback, &second);
     if (second.status != HF_OK)
         return hf_error_set(&result->error, second.status,
                             "%.240s; the fallback beside the job's snapshot has failed: %.220s",
@@ -73,7 +75,7 @@ static enum hf_status records_remove(const struct hf_record_order *order, struct
 {
     const enum hf_status status = hf_record_files_remove(&order->job, &order->gaps, err);
     const enum hf_status other =
-        hf_fallback_remove(&order->job, &order->fallback, &order->gaps, err);
+        hf_fallback_remove(&order->job, order->cluster, &order->fallback, &order->gaps, err);
 
     return other != HF_OK ? other : status;
 }

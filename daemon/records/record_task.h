@@ -14,6 +14,7 @@ enum hf_record_action { HF_RECORD_WRITE, HF_RECORD_LOOK, HF_RECORD_REMOVE };
 struct hf_record_order {
     enum hf_record_action action;
     struct hf_record_job job;
+    const char *cluster; /* path */
     /* HF_RECORD_WRITE. The graph and the newest checkpoint may be empty. */
     struct hf_bytes graph;
     const char *checkpoint;

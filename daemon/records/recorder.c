@@ -259,6 +259,7 @@ static void order_send(struct hf_run *run, struct hf_bytes graph)
 
     hf_held_place_cluster(job->entry.listed.cluster, &cluster);
     hf_cluster_ref_names(cluster.path, ns, name, sizeof ns);
+    order.cluster = cluster.path;
     hf_hex_encode(service->store_id->bytes, sizeof service->store_id->bytes, store_id);
     for (size_t i = 0; i < HF_COUNT_OF(job->fallbacks); i++)
         hf_text_copy(order.fallback.at[i], sizeof order.fallback.at[i],

@@ -49,6 +49,9 @@ static enum hf_status on_entry(void *arg, const struct hf_gc_entry *entry)
     l->has_other_store |= kind == HF_FOREIGN_RECORD;
     if (kind != HF_OWN_RECORD || entry->kind != HF_GC_FILE || size >= sizeof record.name)
         return HF_OK;
+    if (l->job->tag != NULL && strcmp(strrchr(entry->path, '-'), l->job->tag) != 0 &&
+        !HF_MUTANT(fallback_ignores_namespaces))
+        return HF_OK;
     memcpy(record.name, entry->path, size + 1);
     struct record *at = hf_grow(l->at, l->count, sizeof *at);
     if (at == NULL)
@@ -201,7 +204,9 @@ static enum hf_status create(const struct listing *l, const char *text,
     char path[HF_GC_FILES_PATH_MAX];
 
     name_start(l->job, text, out_name);
-    hf_random_hex(strchr(out_name, '\0'), 4);
+    char *end = strchr(out_name, '\0');
+    hf_random_hex(end, 4);
+    snprintf(end + 8, HF_RECORD_TAG_SIZE, "%s", hf_text_or(l->job->tag, ""));
     enum hf_status status = hf_gc_path_in(path, err, l->path, out_name);
     if (status == HF_OK)
         status = hf_files_create_inheriting(l->files, path, &content, err);

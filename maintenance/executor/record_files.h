@@ -21,9 +21,12 @@ struct hf_record_job {
     const char *store_id;
     const char *restore_path; /* "": none. NULL: unknown. */
     enum hf_record_creation creation;
+    /* Ends the names of the job's records in a directory that several clusters of the store can share. It is a hyphen and
+     * up to 16 digits. NULL: none. */
+    const char *tag;
 };
 
-enum { HF_RECORD_NAME_SIZE = 128 };
+enum { HF_RECORD_NAME_SIZE = 128, HF_RECORD_TAG_SIZE = 18 };
 
 struct hf_record_outcome {
     /* Of the job's record. "": it has none. */

@@ -1,5 +1,6 @@
 #include "maintenance/storage/access.h"
 
+#include "gc/formats/submission_record.h"
 #include "base/memory.h"
 #include "base/mutant.h"
 #include "maintenance/storage/lockouts.h"
@@ -29,6 +30,8 @@ bool hf_access_is_common(const char *path)
 
     if (below == NULL)
         return false;
+    if (strstr(below, "/" HF_FALLBACK_RECORDS) != NULL)
+        return true;
     below += strlen("/.holdfast");
     return below[0] == '\0' || (below[0] == '/' && strchr(below + 1, '/') == NULL);
 }

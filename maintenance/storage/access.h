@@ -29,7 +29,7 @@ struct hf_access_ops {
 };
 
 /* Whether all users of the storage create entries in this directory: a `.holdfast`, or a directory
- * right below one. In a directory with the sticky bit, it gets that directory's mode. */
+ * right below one, or any directory of the fallback records. In a directory with the sticky bit, it gets that directory's mode. */
 bool hf_access_is_common(const char *path);
 
 /* On a storage without owners, out->owner is "". */

@@ -28,7 +28,7 @@ class Paused(Exception):
 
 
 def cluster_path(cluster: str) -> str:
-    return f"/v1/clusters/default/{cluster}"
+    return f"/v1/clusters/{cluster}" if "/" in cluster else f"/v1/clusters/default/{cluster}"
 
 
 class Daemon(HaStore):

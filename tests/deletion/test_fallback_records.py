@@ -287,3 +287,32 @@ class FallbackRecords(WithRecorder):
         self.assert_intact(used)
         self.assert_deleted(unused + "/_metadata")
         self.assertIn(os.path.dirname(used) + "/.holdfast-records", SUGGESTED.search(result.output)[1].split())
+
+    def test_the_end_of_a_job_leaves_the_fallback_of_its_namesake_in_another_namespace(self):
+        for cause, is_same in itertools.product(("hdfs", "empty mount point"), (True, False)):
+            self.begin(cause)
+            used, other = self.savepoints()
+            self.submit(used)
+            self.wait_for_records()
+            staging = PluginJob(self, "staging/blue", JOB_A, self.cp2, submit=False)
+            staging.session.call("PUT", f"/graphs/{JOB_A}", flink_format.job_graph("blue", claims=self.uri(used if is_same else other)))
+            self.wait_for_records()
+            self.assertEqual(len(self.fallbacks()), 2)
+            staging.cancel()
+            self.wait_for_records()
+            self.leave()
+            self.clock.advance(wall=400 * DAY)
+            self.prune()
+            self.assert_intact(used)
+            self.assert_deleted(other + "/_metadata")
+
+    def test_all_users_of_a_shared_directory_can_add_and_read_fallbacks(self):
+        for cause, mode in itertools.product(("hdfs", "empty mount point"), (0o1777, 0o775)):
+            self.begin(cause)
+            job = self.submit()
+            job.complete(1)
+            os.chmod(self.cp1, mode)
+            self.wait_for_records()
+            (record,) = map(Path, self.fallbacks())
+            self.assertEqual([each.stat().st_mode & 0o1777 for each in record.parents][:4], [mode] * 4, cause)
+            self.assertEqual(record.stat().st_mode & 0o046, 0o044, cause)
