@@ -11,8 +11,8 @@ void hf_print_new_store_advice(struct hf_cli *cli, const char *original)
         "until a daemon on this store has written their submission records. `holdfast gc\n"
         "status` shows the records that it cannot write.\n"
         "If the original store is lost or out of use, start the daemon, and then remove the\n"
-        "original's records from each high-availability.storageDir, and from each "
-        "directory\n" HF_FALLBACK_RECORDS
+        "original's records from each high-availability.storageDir, and from each\n"
+        "directory " HF_FALLBACK_RECORDS
         " that a cleanup reports:\n"
         "  holdfast gc run --ha-folder DIR --holdfast --ended-store %s\n",
         original);

@@ -1,8 +1,8 @@
 #include "maintenance/storage/access.h"
 
-#include "gc/formats/submission_record.h"
 #include "base/memory.h"
 #include "base/mutant.h"
+#include "gc/formats/submission_record.h"
 #include "maintenance/storage/lockouts.h"
 
 #include <stdio.h>
