@@ -6,6 +6,8 @@
 #include "maintenance/inventory/tree/names.h"
 #include "maintenance/roots/locations.h"
 #include "maintenance/storage/confinement.h"
+#include "maintenance/storage/files_folder.h"
+#include "maintenance/storage/mounts.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -81,28 +83,65 @@ static const char *resolve(const char *snapshot, char out[HF_GC_FILES_PATH_MAX])
     return is_link ? out : snapshot;
 }
 
+/* Flink creates a job's directory after the submission. The daemon must not create the directory above it. */
+static enum hf_status check_parent(const struct hf_record_job *job, const char *home,
+                                   struct hf_error *err)
+{
+    char path[HF_GC_FILES_PATH_MAX];
+    struct hf_gc_files *files;
+    struct hf_gc_entry entry;
+    const enum hf_status status = hf_files_by_uri_find(job->storages, home, &files, path, err);
+
+    if (status != HF_OK || files->ops->flat)
+        return status;
+    if (files == hf_files_folder() && hf_mount_of_directory(path) < HF_MOUNT_IN_USE)
+        return hf_error_set(err, HF_UNAVAILABLE, "%.200s may not be mounted here", path);
+    hf_location_parent(path, path);
+    return files->ops->stat(files, path, &entry, err);
+}
+
+/* Writes the job's directory in the fallback beside `home`. */
+static enum hf_status directory_beside(const struct hf_record_job *job, const char *home,
+                                       char out[HF_GC_FILES_PATH_MAX], struct hf_error *err)
+{
+    char parent[HF_GC_FILES_PATH_MAX];
+
+    hf_location_parent(home, parent);
+    return hf_gc_path(out, err, "%.*s/" HF_FALLBACK_RECORDS "%s", (int)hf_path_size(parent, 0),
+                      parent, end_of(job->directory));
+}
+
+static struct hf_record_job job_in(const struct hf_record_job *job, const char *directory)
+{
+    struct hf_record_job there = *job;
+
+    there.directory = directory;
+    there.creation = HF_RECORD_ALWAYS;
+    return there;
+}
+
 static enum hf_status write_beside(const struct hf_record_job *job, const char *snapshot,
                                    char out[HF_GC_FILES_PATH_MAX], struct hf_error *err)
 {
-    char parent[HF_GC_FILES_PATH_MAX];
-    struct hf_record_job there = *job;
+    const struct hf_record_job there = job_in(job, out);
     struct hf_record_outcome outcome;
     char home[HF_GC_FILES_PATH_MAX];
     bool is_snapshot;
 
     if (!home_of(snapshot, home, &is_snapshot))
         return hf_error_set(err, HF_INVALID, "%.200s is not an absolute path", snapshot);
-    hf_location_parent(home, parent);
-    enum hf_status status =
-        hf_gc_path(out, err, "%.*s/" HF_FALLBACK_RECORDS "%s", (int)hf_path_size(parent, 0), parent,
-                   end_of(job->directory));
-    there.directory = out;
-    there.creation = HF_RECORD_ALWAYS;
-    /* An undo can bring back a snapshot from the trash. */
-    if (status != HF_OK || hf_record_files_exist(&there))
-        return status;
-    status = check_snapshot(job, home, is_snapshot, err);
-    return status == HF_OK ? hf_record_files_write(&there, &outcome, err) : status;
+    enum hf_status status = directory_beside(job, home, out, err);
+    /* An undo can bring back a snapshot from the trash, so an existing record needs none. */
+    if (status == HF_OK && !hf_record_files_exist(&there) &&
+        (status = check_snapshot(job, home, is_snapshot, err)) == HF_OK)
+        status = hf_record_files_write(&there, &outcome, err);
+    if (home[0] == '/' && hf_confinement_check(home, &(struct hf_error){0}) == HF_OK &&
+        hf_is_mount_point(home))
+        return hf_error_set(err, HF_UNAVAILABLE,
+                            "%.120s is a mount point, which hides the directory around it. Start "
+                            "the job from a path on the whole volume",
+                            home);
+    return status;
 }
 
 /* Clusters in two namespaces can have the same cluster ID, job ID and restore path. Returns `out`. */
@@ -115,22 +154,14 @@ static const char *tag_of(const char *cluster, char out[HF_RECORD_TAG_SIZE])
     return out;
 }
 
-enum hf_status hf_fallback_write(const struct hf_record_job *job, const char *cluster,
-                                 const char *checkpoint, struct hf_fallback *out,
-                                 struct hf_error *err)
+static enum hf_status write_beside_snapshots(const struct hf_record_job *job,
+                                             const char *checkpoint, struct hf_fallback *out,
+                                             struct hf_error *err)
 {
-    char targets[2][HF_GC_FILES_PATH_MAX];
-    const char *restore_path = resolve(job->restore_path, targets[0]);
-    struct hf_record_job resolved = *job;
-    char tag[HF_RECORD_TAG_SIZE];
+    const char *restore_path = job->restore_path;
     char own[HF_GC_FILES_PATH_MAX];
     char restored[HF_GC_FILES_PATH_MAX];
 
-    *out = (struct hf_fallback){.at = {""}};
-    resolved.restore_path = restore_path;
-    resolved.tag = tag_of(cluster, tag);
-    job = &resolved;
-    checkpoint = resolve(checkpoint, targets[1]);
     if (checkpoint[0] == '\0' && restore_path == NULL)
         return hf_error_set(err, HF_INVALID, "the job's restore path is unknown");
     if (checkpoint[0] == '\0')
@@ -141,6 +172,39 @@ enum hf_status hf_fallback_write(const struct hf_record_job *job, const char *cl
     if (restored[0] != '\0' && strcmp(own, restored) != 0)
         (void)write_beside(job, restore_path, out->at[1], &(struct hf_error){0});
     return write_beside(job, checkpoint, out->at[0], err);
+}
+
+/* A search from the job's snapshot may reach its checkpoint directory. */
+static void write_beside_expected_home(const struct hf_record_job *job, const char *expected_home,
+                                       char out[HF_GC_FILES_PATH_MAX])
+{
+    const struct hf_record_job there = job_in(job, out);
+    struct hf_record_outcome outcome;
+    char home[HF_GC_FILES_PATH_MAX];
+    struct hf_error ignored;
+
+    if (expected_home[0] != '\0' && hf_location_spell(HF_BYTES_OF_STRING(expected_home), home) &&
+        check_parent(job, home, &ignored) == HF_OK &&
+        directory_beside(job, home, out, &ignored) == HF_OK)
+        (void)!hf_record_files_write(&there, &outcome, &ignored);
+}
+
+enum hf_status hf_fallback_write(const struct hf_record_job *job, const char *cluster,
+                                 const char *checkpoint, const char *expected_home,
+                                 struct hf_fallback *out, struct hf_error *err)
+{
+    char targets[2][HF_GC_FILES_PATH_MAX];
+    char tag[HF_RECORD_TAG_SIZE];
+    struct hf_record_job resolved = *job;
+
+    resolved.restore_path = resolve(job->restore_path, targets[0]);
+    resolved.tag = tag_of(cluster, tag);
+    *out = (struct hf_fallback){.is_linked = resolved.restore_path != job->restore_path};
+    const enum hf_status status =
+        write_beside_snapshots(&resolved, resolve(checkpoint, targets[1]), out, err);
+    if (status != HF_OK)
+        write_beside_expected_home(&resolved, expected_home, out->at[2]);
+    return status;
 }
 
 enum hf_status hf_fallback_remove(const struct hf_record_job *job, const char *cluster,

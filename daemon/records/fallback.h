@@ -6,18 +6,23 @@
 
 #include "maintenance/executor/record_files.h"
 
-/* The job's directories below HF_FALLBACK_RECORDS, for its newest checkpoint and for its restore path. "": none. */
+/* The job's directories below HF_FALLBACK_RECORDS: for its newest checkpoint, for its restore path, and after a failure
+ * in its cluster's checkpoint directory. "": none. */
+enum { HF_FALLBACK_PLACES = 3 };
 struct hf_fallback {
-    char at[2][HF_GC_FILES_PATH_MAX];
+    char at[HF_FALLBACK_PLACES][HF_GC_FILES_PATH_MAX];
+    /* The restore path leads through a symbolic link. */
+    bool is_linked;
 };
 
 /* Writes the directory in which the fallback for a snapshot is created, or "" for no snapshot. Performs no I/O. */
 void hf_fallback_parent(const char *snapshot, char out[HF_GC_FILES_PATH_MAX]);
 
-/* `cluster` is the path of the job's cluster. `checkpoint` is the job's newest, or "". A job without any snapshot needs no record. Blocks. */
+/* `cluster` is the path of the job's cluster. `checkpoint` is the job's newest, or "". A job without any snapshot needs no record.
+ * `expected_home` is that of held_jobs.h. Blocks. */
 HF_MUST_USE enum hf_status hf_fallback_write(const struct hf_record_job *job, const char *cluster,
-                                             const char *checkpoint, struct hf_fallback *out,
-                                             struct hf_error *err);
+                                             const char *checkpoint, const char *expected_home,
+                                             struct hf_fallback *out, struct hf_error *err);
 /* As hf_record_files_remove. Blocks. */
 HF_MUST_USE enum hf_status hf_fallback_remove(const struct hf_record_job *job, const char *cluster,
                                               const struct hf_fallback *fallback,

@@ -122,6 +122,9 @@ bool hf_held_job_read(struct hf_keyspace ks, const char *place, const char *id,
         return false;
     hf_ha_jar_directory(info.storage_dir, name, out->is_application ? "application" : "job", id,
                         out->directory, sizeof out->directory);
+    if (info.checkpoint_dir[0] == '\0' ||
+        hf_gc_path_in(out->expected_home, NULL, info.checkpoint_dir, id) != HF_OK)
+        out->expected_home[0] = '\0';
     out->registered_ms = info.registered_ms;
     return true;
 }

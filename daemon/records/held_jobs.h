@@ -17,6 +17,8 @@ struct hf_held_job {
     char directory[HF_GC_FILES_PATH_MAX];
     /* The newest one, or "". */
     char checkpoint[HF_GC_FILES_PATH_MAX];
+    /* The job's directory in the checkpoint directory that its cluster has registered, or "". */
+    char expected_home[HF_GC_FILES_PATH_MAX];
     uint64_t registered_ms; /* of its cluster */
     bool is_application;
     /* The newest checkpoint has a checkpoint object. */

@@ -16,6 +16,7 @@ void hf_record_order_wire(struct hf_wire *w, struct hf_record_order *order)
     hf_wire_borrowed(w, &order->cluster);
     hf_wire_bytes(w, &order->graph);
     hf_wire_borrowed(w, &order->checkpoint);
+    hf_wire_borrowed(w, &order->expected_home);
     HF_WIRE(w, order->has_object);
     hf_wire_borrowed(w, &order->name);
     HF_WIRE(w, order->gaps);
@@ -57,8 +58,8 @@ static enum hf_status records_write(const struct hf_record_order *order,
                              job.creation != HF_RECORD_BESIDE_FILES &&
                              !HF_MUTANT(records_have_no_fallback);
     if (result->needs_fallback)
-        second.status =
-            hf_fallback_write(&job, order->cluster, order->checkpoint, &result->fallback, &second);
+        second.status = hf_fallback_write(&job, order->cluster, order->checkpoint,
+                                          order->expected_home, &result->fallback, &second);
     if (second.status != HF_OK)
         return hf_error_set(&result->error, second.status,
                             "%.240s; the fallback beside the job's snapshot has failed: %.220s",

@@ -18,6 +18,7 @@ struct hf_record_order {
     /* HF_RECORD_WRITE. The graph and the newest checkpoint may be empty. */
     struct hf_bytes graph;
     const char *checkpoint;
+    const char *expected_home;
     bool has_object;
     /* HF_RECORD_LOOK */
     const char *name;

@@ -23,8 +23,9 @@ enum {
     /* In this time, the plugin writes its own record, or a failover ends. */
     DELAY_MS = 20 * 1000,
     RECHECK_MS = 3600 * 1000,
-    /* A plugin up to 0.8.0 that ends the job in another store deletes all records of the job. */
-    SHARED_RECHECK_MS = 60 * 1000,
+    /* A plugin up to 0.8.0 that ends the job in another store deletes all records of the job, and a link can
+     * get another target. */
+    SHORT_RECHECK_MS = 60 * 1000,
     /* limit.payload may have been higher when a graph was stored. A Java array holds no more. */
     GRAPH_BYTES_MAX = INT32_MAX,
 };
@@ -36,15 +37,15 @@ struct recorded_job {
     char *name;              /* of the record that the last attempt has found or written, or NULL */
     uint64_t graph_revision; /* as of the last attempt */
     bool is_restored;
-    bool has_other_store;
-    bool is_running; /* with a leader and a checkpoint */
-    bool is_checked; /* since its submission */
-    bool is_dropped; /* by the last listing */
-    char *failure;   /* NULL: the last attempt has succeeded */
+    bool is_volatile; /* see SHORT_RECHECK_MS */
+    bool is_running;  /* with a leader and a checkpoint */
+    bool is_checked;  /* since its submission */
+    bool is_dropped;  /* by the last listing */
+    char *failure;    /* NULL: the last attempt has succeeded */
     bool needs_fallback;
     /* The hf_fallback_parent of the newest checkpoint at the last attempt, or NULL. */
     char *checkpoint_parent;
-    char *fallbacks[2]; /* see struct hf_fallback */
+    char *fallbacks[HF_FALLBACK_PLACES]; /* see struct hf_fallback */
 };
 
 struct attempt {
@@ -162,7 +163,7 @@ static void failure_log(const struct recorded_job *job, const struct hf_record_r
 /* The checkpoint objects of a running job protect it too. */
 static uint64_t recheck_ms(const struct recorded_job *job)
 {
-    return job->has_other_store && !job->is_running ? SHARED_RECHECK_MS : RECHECK_MS;
+    return job->is_volatile && !job->is_running ? SHORT_RECHECK_MS : RECHECK_MS;
 }
 
 static void write_end(struct recorded_job *job, const struct hf_record_result *result)
@@ -182,7 +183,7 @@ static void write_end(struct recorded_job *job, const struct hf_record_result *r
     job->is_checked = task->due_at == HF_NEVER || has_failed;
     if (!has_failed)
         task->failures = 0;
-    job->has_other_store = result->outcome.has_other_store;
+    job->is_volatile = result->outcome.has_other_store || result->fallback.is_linked;
     schedule(job, has_failed ? hf_task_fail(task) : recheck_ms(job));
 }
 
@@ -252,6 +253,7 @@ static void order_send(struct hf_run *run, struct hf_bytes graph)
                     attempt->held.is_application ? HF_RECORD_BESIDE_FILES : HF_RECORD_IF_SAFE},
         .graph = graph,
         .checkpoint = attempt->held.checkpoint,
+        .expected_home = attempt->held.expected_home,
         .has_object = attempt->held.has_object,
         .name = job->name != NULL ? job->name : ""};
     struct hf_wire request = hf_wire_writer();

@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "base/uri.h"
 #include "gc/formats/ha_files.h"
+#include "maintenance/roots/ha_pointers.h"
 #include "maintenance/roots/root_reader.h"
 #include "maintenance/roots/submission_content.h"
 #include "maintenance/storage/concurrent.h"
@@ -353,7 +354,7 @@ static void note_unattributed(struct hf_stored_roots *stored, const struct hf_ha
     }
 }
 
-/* `pointer` is NULL for an unreadable record. False: no memory. */
+/* `pointer` is NULL for an unknown restore path. False: no memory. */
 static bool note_start(struct hf_stored_roots *stored, const struct hf_ha_path *ha, const char *uri,
                        const char *pointer)
 {
@@ -370,23 +371,6 @@ static bool note_start(struct hf_stored_roots *stored, const struct hf_ha_path *
              (const char *)ha->directory.data);
     return hf_stored_starts_note(stored, ha->job[0] != '\0' ? key : uri, ha->cluster, kind, uri,
                                  pointer);
-}
-
-/* A restore path can be a symbolic link, whose name shows neither the job nor the checkpoint. */
-static void spell_snapshot(const char *pointer, char out[HF_GC_FILES_PATH_MAX])
-{
-    struct hf_location location;
-
-    if (pointer[0] == '\0' || !hf_location_spell(HF_BYTES_OF_STRING(pointer), out))
-        return;
-    size_t at = strlen(out);
-    if (out[0] == '/' && !hf_gc_path_job(HF_BYTES_OF_STRING(out), &at) &&
-        hf_location_init(&location, out)) {
-        hf_text_copy(out, HF_GC_FILES_PATH_MAX, location.resolved);
-        hf_location_release(&location);
-    }
-    if (strcmp(hf_location_name(out), "_metadata") == 0)
-        hf_location_parent(out, out);
 }
 
 static enum hf_status read_file(struct hf_stored_roots *stored, const char *uri,
@@ -421,7 +405,7 @@ static enum hf_status read_file(struct hf_stored_roots *stored, const char *uri,
     if (ha.job[0] == '\0' && (has_failed || why.status == HF_CORRUPT) &&
         !hf_ha_path_is_of_listed_cluster(stored, &ha))
         note_unattributed(stored, &ha, uri, &why);
-    spell_snapshot(pointer, directory);
+    hf_ha_pointer_snapshot(&ha, pointer, directory);
     size_t at = strlen(directory);
     if (hf_gc_path_job(HF_BYTES_OF_STRING(directory), &at))
         memcpy(owner, directory + at, HF_GC_JOB_SIZE);
@@ -432,8 +416,10 @@ static enum hf_status read_file(struct hf_stored_roots *stored, const char *uri,
         return HF_OK;
     if (ha.borrows)
         keep_files(stored, uri, directory, BORROWED_FILES);
-    enum hf_status status =
-        note_start(stored, &ha, uri, directory) ? keep_job(stored, ha.job, &ha) : HF_NO_MEMORY;
+    const bool is_unknown = hf_ha_pointer_is_unknown(&ha, directory);
+    enum hf_status status = note_start(stored, &ha, uri, is_unknown ? NULL : directory)
+                                ? keep_job(stored, ha.job, &ha)
+                                : HF_NO_MEMORY;
     if (status != HF_OK || directory[0] == '\0')
         return status;
     if (!note_pointer(stored, &ha, directory, owner) ||

@@ -2,6 +2,7 @@
  *
  *   stored_search.c   chooses the directories, and decides what a failure means
  *   ha_paths.c        decides whether a source explains an HA file
+ *   ha_pointers.c     finds the snapshot that an HA file points to
  *   stored_ha.c       reads the HA files that no source explains
  *   stored_roots.c    reads one checkpoint into the index, and answers the queries */
 #ifndef HF_MAINTENANCE_ROOTS_STORED_PARTS_H

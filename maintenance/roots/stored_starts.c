@@ -155,8 +155,9 @@ struct hf_stored_waiting hf_stored_roots_waiting(const struct hf_stored_roots *s
         snprintf(others, sizeof others, " (like %zu other job(s))", count - 1);
     if (count > 0)
         snprintf(latest.text, sizeof latest.text,
-                 "the job %s%s has recent JARs that no named HA service explains, so it may be "
-                 "waiting to start from any earlier snapshot. Name its HA service",
+                 "the job %s%s has recent HA files that no named HA service explains, and its "
+                 "restore path is unknown here, so it may be waiting to start from any earlier "
+                 "snapshot. Name its HA service",
                  name, others);
     return latest;
 }

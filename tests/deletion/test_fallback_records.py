@@ -7,6 +7,7 @@ from pathlib import Path
 
 from tests.deletion import flink_format
 from tests.deletion.clock import DAY, HOUR
+from tests.deletion.ha_store import Pointer
 from tests.deletion.scenario import JOB_A, JOB_B, PluginJob
 from tests.deletion.test_daemon_records import OLD_PLUGIN, WithRecorder
 from tests.deletion.test_retention import JOB_C
@@ -258,7 +259,7 @@ class FallbackRecords(WithRecorder):
         for evidence, linked in itertools.product(("fallback", "record", "job graph"), ("checkpoint", "job", "metadata")):
             self.begin("empty mount point")
             self.checkpoint(f"{self.cp2}/{JOB_C}", 5, [self.state_file(f"{self.cp2}/{JOB_C}/shared")])
-            used, link = f"{self.cp2}/{JOB_C}/chk-5", f"{self.sandbox.work}/home/latest"
+            used, link = f"{self.cp2}/{JOB_C}/chk-5", f"{self.sandbox.work}/latest"
             os.symlink({"checkpoint": used, "job": os.path.dirname(used), "metadata": used + "/_metadata"}[linked], link)
             path = link + "/chk-5" * (linked == "job")
             if evidence == "fallback":
@@ -278,7 +279,7 @@ class FallbackRecords(WithRecorder):
     def test_a_savepoint_behind_a_link_is_kept_where_the_link_is_not_visible(self):
         self.begin("empty mount point")
         used, unused = self.savepoints()
-        os.symlink(used, link := f"{self.sandbox.work}/home/latest")
+        os.symlink(used, link := f"{self.sandbox.work}/latest")
         self.submit(link)
         self.wait_for_records()
         self.leave()
@@ -316,3 +317,72 @@ class FallbackRecords(WithRecorder):
             (record,) = map(Path, self.fallbacks())
             self.assertEqual([each.stat().st_mode & 0o1777 for each in record.parents][:4], [mode] * 4, cause)
             self.assertEqual(record.stat().st_mode & 0o046, 0o044, cause)
+
+    def test_the_fallback_follows_a_link_that_gets_another_target(self):
+        self.begin("empty mount point")
+        first, second = self.savepoints()
+        os.symlink(first, link := f"{self.sandbox.work}/latest")
+        self.submit(link).suspend()
+        self.wait_for_records()
+        os.remove(link)
+        os.symlink(second, link)
+        self.daemon.run_timers(60)
+        self.leave()
+        self.prune()
+        self.assert_intact(second)
+
+    def test_a_fallback_in_a_job_directory_that_the_daemon_sees_under_another_name_keeps_the_job(self):
+        self.begin("empty mount point")
+        job, mounted = f"{self.cp2}/{JOB_C}", f"{self.sandbox.work}/restore"
+        used = self.checkpoint(job, 5, [self.state_file(f"{job}/shared")])
+        self.storage.snapshot()
+        os.rename(job, mounted)
+        self.submit(mounted + "/chk-5")
+        self.assertEqual(self.wait_for_records()["failing"], 0)
+        self.leave()
+        os.rename(mounted, job)
+        self.clock.advance(wall=400 * DAY)
+        self.prune()
+        self.assertEqual(self.holdfast("checkpoints", "delete", used, "--ended", "--holdfast", "--yes").code, 5)
+        self.assert_intact(used)
+
+    def test_a_restore_path_that_is_a_mount_point_is_reported(self):
+        self.begin("empty mount point")
+        self.submit("/dev/shm")
+        self.assertIn("/dev/shm is a mount point", self.wait_for_records()["error"])
+
+    def test_a_restore_path_on_a_mount_that_this_host_lacks_may_be_any_earlier_snapshot(self):
+        for evidence, name in itertools.product(("record", "job graph", "checkpoint"), ("restore", "savepoint-cccccc-0123456789ab")):
+            self.sandbox.reset({})
+            used, _ = self.savepoints()
+            path = f"{self.sandbox.work}/pod/{name}"
+            if evidence == "job graph":
+                os.makedirs(path)  # an empty mount point
+            if evidence == "record":
+                self.record("blue", JOB_A, path)
+            else:
+                self.storage.write(f"{self.storage.ha_directory}/blue/submittedJobGraph0123456789ab", flink_format.job_graph("blue", claims=self.uri(path)))
+            if evidence == "checkpoint":
+                self.later(lambda: self.storage.write(f"{self.storage.ha_directory}/blue/completedCheckpoint0123456789ab",
+                                                      flink_format.completed_checkpoint(1, self.uri(path), self.clock.now_ms(), False)))
+                os.remove(f"{self.storage.ha_directory}/blue/submittedJobGraph0123456789ab")
+            self.clock.advance(wall=HOUR)
+            self.prune()
+            self.assert_intact(used) if name == "restore" else self.assert_deleted(used + "/_metadata")
+
+    def test_a_job_whose_restore_path_gets_no_fallback_has_one_in_its_checkpoint_directory(self):
+        for cause, is_used, is_listed in itertools.product(("hdfs", "empty mount point"), (False, True), (False, True)):
+            self.begin(cause)
+            used, unused = self.savepoints()
+            self.storage.write(f"{os.path.dirname(used)}/.holdfast-records", b"not a directory")
+            if is_used:
+                self.checkpoint(f"{self.cp1}/{JOB_C}", 1)
+            job = self.submit(used)
+            if is_listed:  # as Flink does when it restores the job
+                job.session.add_checkpoint(JOB_A, Pointer(1, self.uri(used), False), self.clock.now_ms(), self.clock.now_ms())
+            self.assertEqual((self.wait_for_records()["failing"], len(self.fallbacks()), os.path.exists(self.cp1)), (1, is_used, is_used))
+            if is_used:
+                self.leave()
+                self.prune()
+                self.assert_intact(used)
+                self.assert_deleted(unused + "/_metadata")

@@ -1,0 +1,67 @@
+#include "maintenance/roots/ha_pointers.h"
+
+#include "base/text.h"
+#include "maintenance/roots/root_reader.h"
+
+#include <string.h>
+#include <unistd.h>
+
+static bool is_local_without_job(const char *spelled)
+{
+    size_t at = strlen(spelled);
+
+    return spelled[0] == '/' && !hf_gc_path_job(HF_BYTES_OF_STRING(spelled), &at);
+}
+
+/* A restore path can be a symbolic link, whose name shows neither the job nor the checkpoint. */
+static void spell_snapshot(const char *pointer, char out[HF_GC_FILES_PATH_MAX])
+{
+    struct hf_location location;
+
+    if (pointer[0] == '\0' || !hf_location_spell(HF_BYTES_OF_STRING(pointer), out))
+        return;
+    if (is_local_without_job(out) && hf_location_init(&location, out)) {
+        hf_text_copy(out, HF_GC_FILES_PATH_MAX, location.resolved);
+        hf_location_release(&location);
+    }
+    if (strcmp(hf_location_name(out), "_metadata") == 0)
+        hf_location_parent(out, out);
+}
+
+/* A link or a mount that only the job's host has can give any snapshot this name. Flink also lists the restored
+ * snapshot as a checkpoint. A job's own chk-N lacks the job ID with create-subdir: false. */
+bool hf_ha_pointer_is_unknown(const struct hf_ha_path *ha, const char *snapshot)
+{
+    const char *name = hf_location_name(snapshot);
+    char metadata[HF_GC_FILES_PATH_MAX];
+
+    return is_local_without_job(snapshot) && strncmp(name, "savepoint-", 10) != 0 &&
+           strncmp(name, "point-", 6) != 0 &&
+           (ha->kind == HF_HA_PATH_JOB_GRAPH || !hf_root_is_checkpoint_name(name)) &&
+           (hf_gc_path_in(metadata, NULL, snapshot, "_metadata") != HF_OK ||
+            access(metadata, F_OK) != 0);
+}
+
+/* A fallback record is inside a job's directory if its daemon sees that directory under another name, as on a mount. */
+static void place_beside_fallback(struct hf_bytes fallback, char snapshot[HF_GC_FILES_PATH_MAX])
+{
+    char job[HF_GC_FILES_PATH_MAX];
+    char there[HF_GC_FILES_PATH_MAX];
+
+    if (fallback.size == 0 || !is_local_without_job(snapshot) ||
+        !hf_root_is_checkpoint_name(hf_location_name(snapshot)) ||
+        !hf_location_spell(fallback, job))
+        return;
+    hf_location_parent(job, job);
+    if (hf_gc_job_is_valid(HF_BYTES_OF_STRING(hf_location_name(job))) &&
+        hf_gc_path_in(there, NULL, job, hf_location_name(snapshot)) == HF_OK)
+        memcpy(snapshot, there, sizeof there);
+}
+
+void hf_ha_pointer_snapshot(const struct hf_ha_path *ha, const char *pointer,
+                            char out[HF_GC_FILES_PATH_MAX])
+{
+    out[0] = '\0';
+    spell_snapshot(pointer, out);
+    place_beside_fallback(ha->fallback, out);
+}

@@ -1,0 +1,14 @@
+/* maintenance/roots/ha_pointers.h: finds the snapshot that an HA file points to. The file has the path that the job sees,
+ * which a link or a mount can have renamed. Private to this directory. */
+#ifndef HF_MAINTENANCE_ROOTS_HA_POINTERS_H
+#define HF_MAINTENANCE_ROOTS_HA_POINTERS_H
+
+#include "maintenance/roots/ha_paths.h"
+
+/* Writes the snapshot's directory, or "" for an empty pointer. */
+void hf_ha_pointer_snapshot(const struct hf_ha_path *ha, const char *pointer,
+                            char out[HF_GC_FILES_PATH_MAX]);
+/* Whether that result identifies no snapshot on this host. */
+bool hf_ha_pointer_is_unknown(const struct hf_ha_path *ha, const char *snapshot);
+
+#endif
