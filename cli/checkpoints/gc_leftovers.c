@@ -3,16 +3,21 @@
  * contradicts --ended-cluster or --sole. gc/sweep/storage_dir.h then judges each file. */
 #include "cli/checkpoints/gc_leftovers.h"
 
+#include "backends/common/json_buf.h"
+#include "base/memory.h"
 #include "base/mutant.h"
 #include "base/text.h"
+#include "base/uri.h"
 #include "cli/checkpoints/gc.h"
 #include "cli/common/client.h"
 #include "cli/common/command.h"
+#include "cli/common/settings.h"
 #include "cli/common/ha_sources.h"
 #include "cli/common/output.h"
 #include "cli/common/roots.h"
 #include "maintenance/inventory/run_records.h"
 #include "maintenance/roots/hidden_clusters.h"
+#include "maintenance/sweep/leftover_fallbacks.h"
 
 #include <string.h>
 
@@ -113,7 +118,7 @@ static bool has_handle_since(const struct finding *f, const char *id, uint64_t s
 
 /* With --holdfast, a cluster's registration proves that the daemon is authoritative for the cluster's
  * directory in the registered storageDir. */
-static enum hf_status take_registration(struct finding *f, const json_t *cluster)
+static enum hf_status take_registration(struct finding *f, const json_t *cluster, json_t *fallbacks)
 {
     const char *id = hf_cli_text(cluster, "cluster", "");
     const char *storage = hf_cli_text(cluster, "storage_dir", "");
@@ -124,9 +129,14 @@ static enum hf_status take_registration(struct finding *f, const json_t *cluster
     if (status == HF_OK)
         status = hf_storage_dir_activity(f->dir, HF_BYTES_OF_STRING(id),
                                          (uint64_t)hf_json_int(cluster, "registered_ms"));
-    if (status == HF_OK && f->cli->opt.holdfast && storage[0] != '\0' &&
-        hf_gc_target_path(f->target, storage, place) != NULL &&
-        strcmp(place, f->target->roots[0]) == 0 &&
+    const bool is_here = storage[0] != '\0' &&
+                         hf_gc_target_path(f->target, storage, place) != NULL &&
+                         strcmp(place, f->target->roots[0]) == 0;
+    const char *checkpoints = hf_cli_text(cluster, "checkpoint_dir", "");
+    if (status == HF_OK && is_here && checkpoints[0] != '\0' &&
+        json_object_set_new(hf_json_member(fallbacks, checkpoints), id, json_true()) != 0)
+        status = HF_NO_MEMORY;
+    if (status == HF_OK && f->cli->opt.holdfast && is_here &&
         !has_handle_since(f, id, has_leader ? (uint64_t)hf_json_int(cluster, "registered_ms") : 0))
         status = hf_storage_dir_prove(f->dir, HF_BYTES_OF_STRING(id));
     return status;
@@ -154,18 +164,44 @@ static enum hf_status take_runs(struct finding *f)
     return status;
 }
 
+static enum hf_status take_fallbacks(struct finding *f, json_t *clusters, struct hf_error *err)
+{
+    hf_auto_free struct hf_config *config = NULL;
+    struct hf_error unread = {0};
+
+    if (json_object_size(clusters) == 0)
+        return HF_OK;
+    if (hf_cli_config(f->cli, &config, err) != HF_OK)
+        return err->status;
+    if (config == NULL && hf_uri_is_remote(f->cli->opt.ha_folder)) {
+        if ((config = hf_calloc(1, sizeof *config)) == NULL)
+            return HF_NO_MEMORY;
+        hf_config_init(config);
+    }
+    struct hf_files_by_uri storages = {.config = config};
+    const enum hf_status status = hf_leftover_fallbacks_read(f->dir, f->cli->opt.ha_folder,
+                                                             clusters, &storages, &unread, err);
+    hf_files_by_uri_release(&storages);
+    if (unread.status != HF_OK)
+        hf_cli_warn("not checked: the fallback records of other daemons: %s", unread.text);
+    return status;
+}
+
 static enum hf_status take_registrations(struct finding *f, struct hf_error *err)
 {
     json_auto_t *answer = NULL;
     const json_t *cluster;
     size_t i;
 
+    json_auto_t *fallbacks = json_object();
     enum hf_status status = hf_cli_get_all(f->cli, "/v1/clusters", &answer, err);
     json_array_foreach(json_object_get(answer, "clusters"), i, cluster)
     {
         if (status == HF_OK)
-            status = take_registration(f, cluster);
+            status = take_registration(f, cluster, fallbacks);
     }
+    if (status == HF_OK)
+        status = take_fallbacks(f, fallbacks, err);
     return status == HF_OK ? take_runs(f) : status;
 }
 

@@ -290,7 +290,9 @@ static void warn_of_leftovers(const struct hf_gc_cli_plan *p)
     for (size_t i = 0; (store = hf_storage_dir_other_store(p->plan.leftovers, i)) != NULL; i++)
         hf_cli_warn("HA files are kept: cluster %s " HF_OTHER_STORE_ADVICE
                     ", which applies to all clusters there",
-                    store->cluster, store->id, p->cli->opt.ha_folder, store->id);
+                    store->cluster, store->id,
+                    store->fallback[0] != '\0' ? store->fallback : p->cli->opt.ha_folder,
+                    store->id);
     if (count[HF_GC_HA_OTHER_JOB] > 0 && hf_storage_dir_has_other_job(p->plan.leftovers))
         hf_cli_warn("%" PRIu64
                     " file(s) are kept because their directory has the job graph of a job that no "

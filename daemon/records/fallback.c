@@ -174,7 +174,7 @@ static enum hf_status write_beside_snapshots(const struct hf_record_job *job,
     return write_beside(job, checkpoint, out->at[0], err);
 }
 
-/* A search from the job's snapshot may reach its checkpoint directory. */
+/* A search from the job's snapshot may reach its checkpoint directory, and the cleanup of its storageDir reads it. */
 static void write_beside_expected_home(const struct hf_record_job *job, const char *expected_home,
                                        char out[HF_GC_FILES_PATH_MAX])
 {
@@ -191,7 +191,7 @@ static void write_beside_expected_home(const struct hf_record_job *job, const ch
 
 enum hf_status hf_fallback_write(const struct hf_record_job *job, const char *cluster,
                                  const char *checkpoint, const char *expected_home,
-                                 struct hf_fallback *out, struct hf_error *err)
+                                 bool has_ha_files, struct hf_fallback *out, struct hf_error *err)
 {
     char targets[2][HF_GC_FILES_PATH_MAX];
     char tag[HF_RECORD_TAG_SIZE];
@@ -202,7 +202,7 @@ enum hf_status hf_fallback_write(const struct hf_record_job *job, const char *cl
     *out = (struct hf_fallback){.is_linked = resolved.restore_path != job->restore_path};
     const enum hf_status status =
         write_beside_snapshots(&resolved, resolve(checkpoint, targets[1]), out, err);
-    if (status != HF_OK)
+    if (status != HF_OK || has_ha_files)
         write_beside_expected_home(&resolved, expected_home, out->at[2]);
     return status;
 }

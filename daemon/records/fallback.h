@@ -6,7 +6,7 @@
 
 #include "maintenance/executor/record_files.h"
 
-/* The job's directories below HF_FALLBACK_RECORDS: for its newest checkpoint, for its restore path, and after a failure
+/* The job's directories below HF_FALLBACK_RECORDS: for its newest checkpoint, for its restore path, and
  * in its cluster's checkpoint directory. "": none. */
 enum { HF_FALLBACK_PLACES = 3 };
 struct hf_fallback {
@@ -19,10 +19,11 @@ struct hf_fallback {
 void hf_fallback_parent(const char *snapshot, char out[HF_GC_FILES_PATH_MAX]);
 
 /* `cluster` is the path of the job's cluster. `checkpoint` is the job's newest, or "". A job without any snapshot needs no record.
- * `expected_home` is that of held_jobs.h. Blocks. */
+ * `expected_home` is that of held_jobs.h. With `has_ha_files`, a record beside it protects those files. Blocks. */
 HF_MUST_USE enum hf_status hf_fallback_write(const struct hf_record_job *job, const char *cluster,
                                              const char *checkpoint, const char *expected_home,
-                                             struct hf_fallback *out, struct hf_error *err);
+                                             bool has_ha_files, struct hf_fallback *out,
+                                             struct hf_error *err);
 /* As hf_record_files_remove. Blocks. */
 HF_MUST_USE enum hf_status hf_fallback_remove(const struct hf_record_job *job, const char *cluster,
                                               const struct hf_fallback *fallback,

@@ -57,9 +57,11 @@ static enum hf_status records_write(const struct hf_record_order *order,
     result->needs_fallback = (first.status != HF_OK || result->outcome.is_alone) &&
                              job.creation != HF_RECORD_BESIDE_FILES &&
                              !HF_MUTANT(records_have_no_fallback);
+    const bool is_exposed = first.status != HF_OK && has_ha_files(order);
     if (result->needs_fallback)
-        second.status = hf_fallback_write(&job, order->cluster, order->checkpoint,
-                                          order->expected_home, &result->fallback, &second);
+        second.status =
+            hf_fallback_write(&job, order->cluster, order->checkpoint, order->expected_home,
+                              is_exposed, &result->fallback, &second);
     if (second.status != HF_OK)
         return hf_error_set(&result->error, second.status,
                             "%.240s; the fallback beside the job's snapshot has failed: %.220s",
@@ -67,7 +69,7 @@ static enum hf_status records_write(const struct hf_record_order *order,
                                 ? first.text
                                 : "no file of the job shows that its storageDir is mounted here",
                             second.text);
-    if (first.status != HF_OK && (!result->needs_fallback || has_ha_files(order)))
+    if (first.status != HF_OK && (!result->needs_fallback || is_exposed))
         result->error = first;
     return result->error.status;
 }

@@ -540,7 +540,8 @@ enum hf_status hf_storage_dir_show_time(struct hf_storage_dir *dir, const struct
 }
 
 /* Flink percent-encodes the cluster ID in the path of the JARs, but not in that of the checkpoint objects. */
-static enum hf_status note_other_store(struct hf_storage_dir *dir, const struct place *place)
+static enum hf_status note_other_store(struct hf_storage_dir *dir, const struct place *place,
+                                       const char *fallback)
 {
     const struct hf_bytes cluster = place->cluster;
     struct hf_other_store store;
@@ -550,6 +551,7 @@ static enum hf_status note_other_store(struct hf_storage_dir *dir, const struct 
         return HF_NO_MEMORY;
     hf_percent_decode(plain, "/");
     hf_submission_record_store(place->name, store.id);
+    hf_text_copy(store.fallback, sizeof store.fallback, fallback);
     hf_text_show(plain, store.cluster, sizeof store.cluster);
     for (size_t i = 0; i < HF_COUNT_OF(dir->other_stores); i++) {
         if (dir->other_stores[i].id[0] == '\0')
@@ -562,6 +564,15 @@ static enum hf_status note_other_store(struct hf_storage_dir *dir, const struct 
                            : status;
 }
 
+/* Also for `ended_store`, whose record remains until a cleanup of the fallback has compared its job. */
+enum hf_status hf_storage_dir_fallback(struct hf_storage_dir *dir, const struct hf_gc_file *file,
+                                       const char *uri)
+{
+    const struct place place = place_parse(file);
+
+    return record_of(dir, &place) == HF_FOREIGN_RECORD ? note_other_store(dir, &place, uri) : HF_OK;
+}
+
 enum hf_status hf_storage_dir_show(struct hf_storage_dir *dir, const struct hf_gc_file *file)
 {
     struct place place = place_find(dir, file);
@@ -570,7 +581,7 @@ enum hf_status hf_storage_dir_show(struct hf_storage_dir *dir, const struct hf_g
         return hf_job_results_note(&dir->results, place.deployment, file->modified_ms);
     const enum hf_submission_record record = record_of(dir, &place);
     if (record == HF_FOREIGN_RECORD && !is_of_ended_store(dir, &place))
-        return note_other_store(dir, &place);
+        return note_other_store(dir, &place, "");
     if (record != HF_NO_RECORD && dir->settings.ended_store != NULL && place.id.size > 0 &&
         !place.is_of_application)
         return job_time_raise(

@@ -142,6 +142,10 @@ HF_MUST_USE enum hf_status hf_storage_dir_show_time(struct hf_storage_dir *dir,
 HF_MUST_USE enum hf_status hf_storage_dir_show(struct hf_storage_dir *dir,
                                                const struct hf_gc_file *file);
 
+/* Reports a file below the HF_FALLBACK_RECORDS at `uri`, which belongs to a cluster of this folder. */
+HF_MUST_USE enum hf_status hf_storage_dir_fallback(struct hf_storage_dir *dir,
+                                                   const struct hf_gc_file *file, const char *uri);
+
 /* Whether the file is a handle that no metadata references. False with `sole`. */
 bool hf_storage_dir_is_stray_handle(const struct hf_storage_dir *dir,
                                     const struct hf_gc_file *file);
@@ -169,6 +173,7 @@ HF_MUST_USE enum hf_status hf_storage_dir_other_job(struct hf_storage_dir *dir,
 struct hf_other_store {
     char id[HF_STORE_ID_DIGITS + 1];
     char cluster[64];
+    char fallback[320]; /* "": the record is in this folder */
 };
 const struct hf_other_store *hf_storage_dir_other_store(const struct hf_storage_dir *dir,
                                                         size_t index);

@@ -386,3 +386,27 @@ class FallbackRecords(WithRecorder):
                 self.prune()
                 self.assert_intact(used)
                 self.assert_deleted(unused + "/_metadata")
+
+    def test_a_cleanup_of_the_storage_dir_keeps_the_jar_of_a_copy_that_has_only_a_fallback(self):
+        for has_checkpoint, options in itertools.product((True, False), ((), ("--sole",))):
+            self.sandbox.reset({}, in_bucket=True)
+            server, jar, job = self.sandbox.bucket.server, self.jar("blue", f"job_{JOB_A}"), self.submit_with_jar()
+            if has_checkpoint:
+                job.complete(1)
+            job.suspend()
+            self.wait_for_records()
+            server.before_request = lambda request: ACCESS_DENIED if request.method == "PUT" and "/ha/blue/" in request.path else None
+            self.restore()
+            self.wait_for_records()
+            server.before_request = None
+            self.use_store("store")
+            self.prepare("jobs", "delete", "blue", JOB_A, "--yes")
+            self.expire_trash()
+            PluginJob(self, "blue", JOB_B, self.cp1)
+            self.clock.advance(wall=40 * DAY)
+            cleanup = "gc", "run", "--ha-folder", self.uri(self.storage.ha_directory), "--holdfast", *options, "--yes"
+            result = self.prepare(*cleanup)
+            self.assert_exist(jar)
+            self.prepare(*SUGGESTED.search(result.output)[1].split(), "--sole", "--yes")
+            self.prepare(*cleanup)
+            self.assert_deleted(jar)
