@@ -11,12 +11,13 @@
 #include "cli/checkpoints/gc.h"
 #include "cli/common/client.h"
 #include "cli/common/command.h"
-#include "cli/common/settings.h"
 #include "cli/common/ha_sources.h"
 #include "cli/common/output.h"
 #include "cli/common/roots.h"
+#include "cli/common/settings.h"
 #include "maintenance/inventory/run_records.h"
 #include "maintenance/roots/hidden_clusters.h"
+#include "maintenance/roots/locations.h"
 #include "maintenance/sweep/leftover_fallbacks.h"
 
 #include <string.h>
@@ -32,6 +33,10 @@ struct finding {
     /* The directory name of --ended-cluster, or NULL; and its NAMESPACE/CLUSTER, if given so. */
     const char *ended;
     const char *ended_name;
+    /* The IDs of the clusters that have registered this storageDir, as keys, and the argument of
+     * hf_leftover_fallbacks_read. */
+    json_t *registered;
+    json_t *fallbacks;
 };
 
 static struct hf_bytes last_segment(const char *path)
@@ -116,9 +121,32 @@ static bool has_handle_since(const struct finding *f, const char *id, uint64_t s
                 HF_OK);
 }
 
+static enum hf_status add_fallback(struct finding *f, const char *checkpoint_dir, const char *id)
+{
+    return checkpoint_dir[0] == '\0' ||
+                   json_object_set_new(hf_json_member(f->fallbacks, checkpoint_dir), id,
+                                       json_true()) == 0
+               ? HF_OK
+               : HF_NO_MEMORY;
+}
+
+/* A job can have its own checkpoint directory, and its run outlives the cluster's registration. */
+static enum hf_status add_fallback_of_run(struct finding *f, const json_t *run)
+{
+    const char *id = hf_cli_text(run, "cluster", "");
+    char directory[HF_GC_FILES_PATH_MAX];
+
+    if ((json_object_get(f->registered, id) == NULL && strcmp(id, hf_text_or(f->ended, "")) != 0) ||
+        !hf_location_spell(HF_BYTES_OF_STRING(hf_cli_text(run, "checkpoint_dir", "")), directory))
+        return HF_OK;
+    if (hf_gc_job_is_valid(HF_BYTES_OF_STRING(hf_location_name(directory))))
+        hf_location_parent(directory, directory);
+    return add_fallback(f, directory, id);
+}
+
 /* With --holdfast, a cluster's registration proves that the daemon is authoritative for the cluster's
  * directory in the registered storageDir. */
-static enum hf_status take_registration(struct finding *f, const json_t *cluster, json_t *fallbacks)
+static enum hf_status take_registration(struct finding *f, const json_t *cluster)
 {
     const char *id = hf_cli_text(cluster, "cluster", "");
     const char *storage = hf_cli_text(cluster, "storage_dir", "");
@@ -132,10 +160,10 @@ static enum hf_status take_registration(struct finding *f, const json_t *cluster
     const bool is_here = storage[0] != '\0' &&
                          hf_gc_target_path(f->target, storage, place) != NULL &&
                          strcmp(place, f->target->roots[0]) == 0;
-    const char *checkpoints = hf_cli_text(cluster, "checkpoint_dir", "");
-    if (status == HF_OK && is_here && checkpoints[0] != '\0' &&
-        json_object_set_new(hf_json_member(fallbacks, checkpoints), id, json_true()) != 0)
-        status = HF_NO_MEMORY;
+    if (status == HF_OK && is_here)
+        status = json_object_set_new(f->registered, id, json_true()) == 0
+                     ? add_fallback(f, hf_cli_text(cluster, "checkpoint_dir", ""), id)
+                     : HF_NO_MEMORY;
     if (status == HF_OK && f->cli->opt.holdfast && is_here &&
         !has_handle_since(f, id, has_leader ? (uint64_t)hf_json_int(cluster, "registered_ms") : 0))
         status = hf_storage_dir_prove(f->dir, HF_BYTES_OF_STRING(id));
@@ -160,16 +188,18 @@ static enum hf_status take_runs(struct finding *f)
                                         HF_BYTES_OF_STRING(hf_cli_text(run, "job_id", "")),
                                         hf_cli_text(run, "restored_from", ""),
                                         hf_run_record_last_ms(run));
+        if (status == HF_OK)
+            status = add_fallback_of_run(f, run);
     }
     return status;
 }
 
-static enum hf_status take_fallbacks(struct finding *f, json_t *clusters, struct hf_error *err)
+static enum hf_status take_fallbacks(struct finding *f, struct hf_error *err)
 {
     hf_auto_free struct hf_config *config = NULL;
     struct hf_error unread = {0};
 
-    if (json_object_size(clusters) == 0)
+    if (json_object_size(f->fallbacks) == 0)
         return HF_OK;
     if (hf_cli_config(f->cli, &config, err) != HF_OK)
         return err->status;
@@ -180,7 +210,7 @@ static enum hf_status take_fallbacks(struct finding *f, json_t *clusters, struct
     }
     struct hf_files_by_uri storages = {.config = config};
     const enum hf_status status = hf_leftover_fallbacks_read(f->dir, f->cli->opt.ha_folder,
-                                                             clusters, &storages, &unread, err);
+                                                             f->fallbacks, &storages, &unread, err);
     hf_files_by_uri_release(&storages);
     if (unread.status != HF_OK)
         hf_cli_warn("not checked: the fallback records of other daemons: %s", unread.text);
@@ -193,16 +223,15 @@ static enum hf_status take_registrations(struct finding *f, struct hf_error *err
     const json_t *cluster;
     size_t i;
 
-    json_auto_t *fallbacks = json_object();
     enum hf_status status = hf_cli_get_all(f->cli, "/v1/clusters", &answer, err);
     json_array_foreach(json_object_get(answer, "clusters"), i, cluster)
     {
         if (status == HF_OK)
-            status = take_registration(f, cluster, fallbacks);
+            status = take_registration(f, cluster);
     }
     if (status == HF_OK)
-        status = take_fallbacks(f, fallbacks, err);
-    return status == HF_OK ? take_runs(f) : status;
+        status = take_runs(f);
+    return status == HF_OK ? take_fallbacks(f, err) : status;
 }
 
 /* ------------------------------------------------------------- evidence against the options */
@@ -461,7 +490,10 @@ struct hf_gc_target *hf_gc_find_leftovers(struct hf_cli *cli, struct hf_storage_
                                           struct hf_error *err)
 {
     struct hf_storage_dir_settings settings;
-    struct finding f = {.cli = cli, .target = hf_gc_target_new()};
+    json_auto_t *registered = json_object();
+    json_auto_t *fallbacks = json_object();
+    struct finding f = {
+        .cli = cli, .target = hf_gc_target_new(), .registered = registered, .fallbacks = fallbacks};
     enum hf_status status = take_settings(cli, &settings, err);
 
     hf_gc_refs_init(&f.known, HF_STORAGE_DIR_CLUSTERS_MAX);

@@ -199,9 +199,11 @@ enum hf_status hf_fallback_write(const struct hf_record_job *job, const char *cl
 
     resolved.restore_path = resolve(job->restore_path, targets[0]);
     resolved.tag = tag_of(cluster, tag);
-    *out = (struct hf_fallback){.is_linked = resolved.restore_path != job->restore_path};
-    const enum hf_status status =
-        write_beside_snapshots(&resolved, resolve(checkpoint, targets[1]), out, err);
+    const char *newest = resolve(checkpoint, targets[1]);
+    /* Flink lists the restored snapshot as a checkpoint before the job has slots. */
+    *out = (struct hf_fallback){.is_linked = resolved.restore_path != job->restore_path &&
+                                             (checkpoint[0] == '\0' || newest != checkpoint)};
+    const enum hf_status status = write_beside_snapshots(&resolved, newest, out, err);
     if (status != HF_OK || has_ha_files)
         write_beside_expected_home(&resolved, expected_home, out->at[2]);
     return status;

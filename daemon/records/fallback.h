@@ -11,7 +11,7 @@
 enum { HF_FALLBACK_PLACES = 3 };
 struct hf_fallback {
     char at[HF_FALLBACK_PLACES][HF_GC_FILES_PATH_MAX];
-    /* The restore path leads through a symbolic link. */
+    /* The job would start from a symbolic link. */
     bool is_linked;
 };
 

@@ -37,11 +37,12 @@ struct recorded_job {
     char *name;              /* of the record that the last attempt has found or written, or NULL */
     uint64_t graph_revision; /* as of the last attempt */
     bool is_restored;
-    bool is_volatile; /* see SHORT_RECHECK_MS */
-    bool is_running;  /* with a leader and a checkpoint */
-    bool is_checked;  /* since its submission */
-    bool is_dropped;  /* by the last listing */
-    char *failure;    /* NULL: the last attempt has succeeded */
+    bool has_other_store;
+    bool is_linked;  /* see struct hf_fallback */
+    bool is_running; /* with a leader and a checkpoint */
+    bool is_checked; /* since its submission */
+    bool is_dropped; /* by the last listing */
+    char *failure;   /* NULL: the last attempt has succeeded */
     bool needs_fallback;
     /* The hf_fallback_parent of the newest checkpoint at the last attempt, or NULL. */
     char *checkpoint_parent;
@@ -163,7 +164,8 @@ static void failure_log(const struct recorded_job *job, const struct hf_record_r
 /* The checkpoint objects of a running job protect it too. */
 static uint64_t recheck_ms(const struct recorded_job *job)
 {
-    return job->is_volatile && !job->is_running ? SHORT_RECHECK_MS : RECHECK_MS;
+    return job->is_linked || (job->has_other_store && !job->is_running) ? SHORT_RECHECK_MS
+                                                                        : RECHECK_MS;
 }
 
 static void write_end(struct recorded_job *job, const struct hf_record_result *result)
@@ -183,7 +185,8 @@ static void write_end(struct recorded_job *job, const struct hf_record_result *r
     job->is_checked = task->due_at == HF_NEVER || has_failed;
     if (!has_failed)
         task->failures = 0;
-    job->is_volatile = result->outcome.has_other_store || result->fallback.is_linked;
+    job->has_other_store = result->outcome.has_other_store;
+    job->is_linked = result->fallback.is_linked;
     schedule(job, has_failed ? hf_task_fail(task) : recheck_ms(job));
 }
 

@@ -1,6 +1,7 @@
 #include "maintenance/roots/ha_pointers.h"
 
 #include "base/text.h"
+#include "maintenance/inventory/tree/names.h"
 #include "maintenance/roots/root_reader.h"
 
 #include <string.h>
@@ -28,18 +29,18 @@ static void spell_snapshot(const char *pointer, char out[HF_GC_FILES_PATH_MAX])
         hf_location_parent(out, out);
 }
 
-/* A link or a mount that only the job's host has can give any snapshot this name. Flink also lists the restored
- * snapshot as a checkpoint. A job's own chk-N lacks the job ID with create-subdir: false. */
-bool hf_ha_pointer_is_unknown(const struct hf_ha_path *ha, const char *snapshot)
+/* A link or a mount that only the job's host has can give any snapshot this name. The names of Flink's savepoints and
+ * of restore points have random digits, so they identify a snapshot on any path. */
+bool hf_ha_pointer_is_unknown(const char *snapshot)
 {
     const char *name = hf_location_name(snapshot);
     char metadata[HF_GC_FILES_PATH_MAX];
 
-    return is_local_without_job(snapshot) && strncmp(name, "savepoint-", 10) != 0 &&
-           strncmp(name, "point-", 6) != 0 &&
-           (ha->kind == HF_HA_PATH_JOB_GRAPH || !hf_root_is_checkpoint_name(name)) &&
-           (hf_gc_path_in(metadata, NULL, snapshot, "_metadata") != HF_OK ||
-            access(metadata, F_OK) != 0);
+    if (!is_local_without_job(snapshot) || hf_name_is_savepoint(HF_BYTES_OF_STRING(name)) ||
+        (strncmp(name, "point-", 6) == 0 && strstr(snapshot, "/mirror-") != NULL))
+        return false;
+    return hf_gc_path_in(metadata, NULL, snapshot, "_metadata") != HF_OK ||
+           access(metadata, F_OK) != 0;
 }
 
 /* A fallback record is inside a job's directory if its daemon sees that directory under another name, as on a mount. */

@@ -9,6 +9,6 @@
 void hf_ha_pointer_snapshot(const struct hf_ha_path *ha, const char *pointer,
                             char out[HF_GC_FILES_PATH_MAX]);
 /* Whether that result identifies no snapshot on this host. */
-bool hf_ha_pointer_is_unknown(const struct hf_ha_path *ha, const char *snapshot);
+bool hf_ha_pointer_is_unknown(const char *snapshot);
 
 #endif

@@ -373,6 +373,18 @@ static bool note_start(struct hf_stored_roots *stored, const struct hf_ha_path *
                                  pointer);
 }
 
+/* The pointer for note_start. Flink lists the restored snapshot as a checkpoint too. An unknown chk-N may be that snapshot, or
+ * the job's own with create-subdir: false, so it shows neither that the job waits nor that it has started. */
+static const char *start_of(const struct hf_ha_path *ha, const char *snapshot)
+{
+    if (!hf_ha_pointer_is_unknown(snapshot))
+        return snapshot;
+    return ha->kind != HF_HA_PATH_JOB_GRAPH &&
+                   hf_root_is_checkpoint_name(hf_location_name(snapshot))
+               ? ""
+               : NULL;
+}
+
 static enum hf_status read_file(struct hf_stored_roots *stored, const char *uri,
                                 struct hf_ha_path ha, bool is_required)
 {
@@ -416,8 +428,7 @@ static enum hf_status read_file(struct hf_stored_roots *stored, const char *uri,
         return HF_OK;
     if (ha.borrows)
         keep_files(stored, uri, directory, BORROWED_FILES);
-    const bool is_unknown = hf_ha_pointer_is_unknown(&ha, directory);
-    enum hf_status status = note_start(stored, &ha, uri, is_unknown ? NULL : directory)
+    enum hf_status status = note_start(stored, &ha, uri, start_of(&ha, directory))
                                 ? keep_job(stored, ha.job, &ha)
                                 : HF_NO_MEMORY;
     if (status != HF_OK || directory[0] == '\0')

@@ -134,13 +134,6 @@ static bool find_checkpoints(const struct segments *s, bool has_job, struct hf_l
     return false;
 }
 
-/* savepoint-<6 digits of the job ID>-<12 random digits> */
-static bool is_savepoint_name(struct hf_bytes name)
-{
-    return name.size == 29 && hf_hex_is((struct hf_bytes){name.data + 10, 6}, 6) &&
-           name.data[16] == '-' && hf_hex_is((struct hf_bytes){name.data + 17, 12}, 12);
-}
-
 /* A savepoint, or a checkpoint that was renamed. */
 static bool find_savepoint(const struct segments *s, struct hf_layout *out)
 {
@@ -152,7 +145,7 @@ static bool find_savepoint(const struct segments *s, struct hf_layout *out)
 
     if (!(is_savepoint || is_metadata || (s->directory == 1 && hf_layout_uuid(s->at[0], uuid))) ||
         !take(s, i, is_savepoint ? HF_SURVEY_SAVEPOINT : HF_SURVEY_CHECKPOINTS,
-              is_metadata || (is_savepoint && is_savepoint_name(directory)), out))
+              is_metadata || (hf_name_is_savepoint(directory)), out))
         return false;
     out->is_metadata = is_metadata;
     out->is_of_copy = is_of_copy(s, i);

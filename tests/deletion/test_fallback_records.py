@@ -322,7 +322,8 @@ class FallbackRecords(WithRecorder):
         self.begin("empty mount point")
         first, second = self.savepoints()
         os.symlink(first, link := f"{self.sandbox.work}/latest")
-        self.submit(link).suspend()
+        job = self.submit(link)
+        job.session.add_checkpoint(JOB_A, Pointer(1, self.uri(link), False), self.clock.now_ms(), self.clock.now_ms())
         self.wait_for_records()
         os.remove(link)
         os.symlink(second, link)
@@ -352,23 +353,24 @@ class FallbackRecords(WithRecorder):
         self.assertIn("/dev/shm is a mount point", self.wait_for_records()["error"])
 
     def test_a_restore_path_on_a_mount_that_this_host_lacks_may_be_any_earlier_snapshot(self):
-        for evidence, name in itertools.product(("record", "job graph", "checkpoint"), ("restore", "savepoint-cccccc-0123456789ab")):
+        for evidence, name in itertools.product(("record", "job graph", "record and object", "checkpoint"), ("restore", "savepoint-latest", "restore/chk-2", "savepoint-cccccc-0123456789ab")):
             self.sandbox.reset({})
             used, _ = self.savepoints()
             path = f"{self.sandbox.work}/pod/{name}"
             if evidence == "job graph":
                 os.makedirs(path)  # an empty mount point
-            if evidence == "record":
+            if evidence.startswith("record"):
                 self.record("blue", JOB_A, path)
             else:
                 self.storage.write(f"{self.storage.ha_directory}/blue/submittedJobGraph0123456789ab", flink_format.job_graph("blue", claims=self.uri(path)))
+            if evidence == "record and object":
+                self.later(lambda: self.object_file(JOB_A, "ba9876543210-1", path))
             if evidence == "checkpoint":
                 self.later(lambda: self.storage.write(f"{self.storage.ha_directory}/blue/completedCheckpoint0123456789ab",
                                                       flink_format.completed_checkpoint(1, self.uri(path), self.clock.now_ms(), False)))
-                os.remove(f"{self.storage.ha_directory}/blue/submittedJobGraph0123456789ab")
             self.clock.advance(wall=HOUR)
             self.prune()
-            self.assert_intact(used) if name == "restore" else self.assert_deleted(used + "/_metadata")
+            self.assert_deleted(used + "/_metadata") if "cccccc" in name else self.assert_intact(used)
 
     def test_a_job_whose_restore_path_gets_no_fallback_has_one_in_its_checkpoint_directory(self):
         for cause, is_used, is_listed in itertools.product(("hdfs", "empty mount point"), (False, True), (False, True)):
@@ -388,11 +390,11 @@ class FallbackRecords(WithRecorder):
                 self.assert_deleted(unused + "/_metadata")
 
     def test_a_cleanup_of_the_storage_dir_keeps_the_jar_of_a_copy_that_has_only_a_fallback(self):
-        for has_checkpoint, options in itertools.product((True, False), ((), ("--sole",))):
+        for directory, options in (*itertools.product((self.cp1, self.cp2, ""), ((), ("--sole",))), (self.cp2, ("--ended-cluster", "blue"))):
             self.sandbox.reset({}, in_bucket=True)
             server, jar, job = self.sandbox.bucket.server, self.jar("blue", f"job_{JOB_A}"), self.submit_with_jar()
-            if has_checkpoint:
-                job.complete(1)
+            if directory:
+                job.register(self.checkpoint(f"{directory}/{JOB_A}", 1))
             job.suspend()
             self.wait_for_records()
             server.before_request = lambda request: ACCESS_DENIED if request.method == "PUT" and "/ha/blue/" in request.path else None
@@ -400,13 +402,17 @@ class FallbackRecords(WithRecorder):
             self.wait_for_records()
             server.before_request = None
             self.use_store("store")
-            self.prepare("jobs", "delete", "blue", JOB_A, "--yes")
+            is_ended = "--ended-cluster" in options
+            self.prepare(*("clusters", "delete", "blue") if is_ended else ("jobs", "delete", "blue", JOB_A), "--yes")
             self.expire_trash()
-            PluginJob(self, "blue", JOB_B, self.cp1)
+            if not is_ended:
+                PluginJob(self, "blue", JOB_B, self.cp1)
             self.clock.advance(wall=40 * DAY)
             cleanup = "gc", "run", "--ha-folder", self.uri(self.storage.ha_directory), "--holdfast", *options, "--yes"
             result = self.prepare(*cleanup)
             self.assert_exist(jar)
-            self.prepare(*SUGGESTED.search(result.output)[1].split(), "--sole", "--yes")
-            self.prepare(*cleanup)
+            for _ in range(2):  # a job with its own checkpoint directory has two fallbacks
+                if suggested := SUGGESTED.search(result.output):
+                    self.prepare(*suggested[1].split(), "--sole", "--yes")
+                    result = self.prepare(*cleanup)
             self.assert_deleted(jar)

@@ -38,3 +38,10 @@ bool hf_name_is_series(struct hf_bytes name)
                          name.data[6 + job] == '-')) &&
            hf_hex_is((struct hf_bytes){name.data + 7 + job, key}, key);
 }
+
+bool hf_name_is_savepoint(struct hf_bytes name)
+{
+    return name.size == 29 && memcmp(name.data, "savepoint-", 10) == 0 &&
+           hf_hex_is((struct hf_bytes){name.data + 10, 6}, 6) && name.data[16] == '-' &&
+           hf_hex_is((struct hf_bytes){name.data + 17, 12}, 12);
+}

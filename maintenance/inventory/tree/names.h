@@ -26,4 +26,7 @@ bool hf_name_is_result_store(struct hf_bytes name);
 enum { HF_SERIES_KEY_SIZE = 16 };
 bool hf_name_is_series(struct hf_bytes name);
 
+/* "savepoint-<6 digits of the job ID>-<12 random digits>", as Flink names a savepoint. */
+bool hf_name_is_savepoint(struct hf_bytes name);
+
 #endif
