@@ -236,11 +236,12 @@ def _wanted_from_trash(world: World) -> set[str]:
     return {path for path, original in trashed if original in wanted and original not in files}
 
 
-def _purge(world: World, rng: random.Random, directory: str, user: str = "") -> Outcome:
+def _purge(world: World, rng: random.Random, directory: str, user: str = "", ended_store: str = "") -> Outcome:
     """With a user, the purge runs without faults."""
     other_host = not user and commands.on_other_host(world, rng)
     arguments = ["gc", "purge", "--folder", commands.location(world, rng, directory, other_host), "--older-than", "1s"]
     arguments += [word for store in (world.stores[1:] if user else _named_sources(world, rng)) for word in store.options]
+    arguments += ["--ended-store", ended_store] if ended_store else []
     wanted = _wanted_from_trash(world)
     outcome = commands.run(world, rng, Actor("gc purge"), arguments, calls=0 if user else 15, dry_run=0 if user else .4, user=user, other_host=other_host)
     if outcome.change.removed_user_files:
@@ -469,8 +470,11 @@ def collect_all(world: World, rng: random.Random) -> None:
     _collect_ha_directory(world, rng)  # HA files that no source explains keep their jobs
     for user in ("alice", "bob", "daemon"):  # the plans for a bucket are in each user's state directory
         for directory in _directories_with_trash(world):
-            while _follow_advice(world, _purge(world, rng, directory, user).result.output):
+            while _follow_advice(world, output := _purge(world, rng, directory, user).result.output):
                 pass
+            current = world.daemon.get("/v1/status")["store_id"]
+            for replaced in sorted(set(re.findall("`holdfast gc purge` with --ended-store ([0-9a-f]{32})", output)) - {current}):
+                _purge(world, rng, directory, user, replaced)
     if directories := [each for each in _directories_with_trash(world) if not _trash_has_kept_jar(world, each) and not _trash_is_referenced(world, each)]:
         world.report("GARBAGE remains in the trash after gc purge", directories)
     quarantined = {job_id for each in world.quarantines.values() for job_id in each.checkpoints}
