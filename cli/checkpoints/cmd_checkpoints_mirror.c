@@ -107,8 +107,8 @@ static void warn_of_postponement(struct mirroring *m, uint64_t until_ms)
     hf_cli_warn(
         "expired restore points are kept until %s, because an unlisted job may start "
         "from them: "
-        "the daemon's store was restored or had an outage, or the storage has the JARs of such a "
-        "job",
+        "the daemon's store was restored or had an outage, or the storage has HA files of such a "
+        "job. They remain longer while its restore path is unknown",
         hf_date_text(until_ms, HF_DATE_RFC3339, until, sizeof until));
 }
 

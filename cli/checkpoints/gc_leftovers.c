@@ -136,7 +136,8 @@ static enum hf_status add_fallback_of_run(struct finding *f, const json_t *run)
     const char *id = hf_cli_text(run, "cluster", "");
     char directory[HF_GC_FILES_PATH_MAX];
 
-    if ((json_object_get(f->registered, id) == NULL && strcmp(id, hf_text_or(f->ended, "")) != 0) ||
+    if ((!f->cli->opt.sole && json_object_get(f->registered, id) == NULL &&
+         strcmp(id, hf_text_or(f->ended, "")) != 0) ||
         !hf_location_spell(HF_BYTES_OF_STRING(hf_cli_text(run, "checkpoint_dir", "")), directory))
         return HF_OK;
     if (hf_gc_job_is_valid(HF_BYTES_OF_STRING(hf_location_name(directory))))

@@ -217,6 +217,15 @@ struct sparing {
     bool *is_expired;
 };
 
+/* The wait for a job with an unknown restore path has no end, so it is reported again after each period. */
+static uint64_t end_of_wait(struct hf_store_gap period)
+{
+    const uint64_t now_ms = hf_clock_wall_ms();
+    const uint64_t age_ms = now_ms > period.until_ms ? now_ms - period.until_ms : 0;
+
+    return period.until_ms + (age_ms / HF_STORED_LOST_JOB_MS + 1) * HF_STORED_LOST_JOB_MS;
+}
+
 /* Keeps the restore points that had not expired when the period began, and that existed when it ended. */
 static void spare_for_submission(void *arg, struct hf_store_gap period)
 {
@@ -230,7 +239,7 @@ static void spare_for_submission(void *arg, struct hf_store_gap period)
                                                  : !has_expired(s, i, &sparing->retention, &newer);
         if (existed && sparing->is_expired[i] && s->points[i].is_visible) {
             sparing->is_expired[i] = false;
-            postpone(sparing->cleaning, period.until_ms + HF_STORED_LOST_JOB_MS);
+            postpone(sparing->cleaning, end_of_wait(period));
         }
     }
 }

@@ -358,10 +358,11 @@ static void note_unattributed(struct hf_stored_roots *stored, const struct hf_ha
 static bool note_start(struct hf_stored_roots *stored, const struct hf_ha_path *ha, const char *uri,
                        const char *pointer)
 {
-    const enum hf_stored_start_file kind =
-        ha->kind == HF_HA_PATH_JARS || pointer == NULL ? HF_STORED_JAR
-        : ha->kind == HF_HA_PATH_JOB_GRAPH             ? HF_STORED_GRAPH
-                                                       : HF_STORED_CHECKPOINT;
+    const enum hf_stored_start_file kind = ha->kind == HF_HA_PATH_JARS ? HF_STORED_JAR
+                                           : pointer == NULL           ? HF_STORED_UNKNOWN
+                                           : ha->kind == HF_HA_PATH_JOB_GRAPH
+                                               ? HF_STORED_GRAPH
+                                               : HF_STORED_CHECKPOINT;
     char key[HF_GC_JOB_SIZE + HF_GC_FILES_PATH_MAX];
 
     /* An unreadable checkpoint does not show the restore path. */

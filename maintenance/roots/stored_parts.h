@@ -93,7 +93,13 @@ HF_MUST_USE enum hf_status hf_stored_read(struct hf_stored_roots *stored,
 bool hf_stored_ha_is_unexplained(const struct hf_stored_roots *stored, const char *path);
 bool hf_stored_ha_is_job_directory(const char *path);
 void hf_stored_ha_explain(struct hf_stored_roots *stored, const struct hf_root *root);
-enum hf_stored_start_file { HF_STORED_JAR, HF_STORED_GRAPH, HF_STORED_CHECKPOINT };
+/* HF_STORED_UNKNOWN: an HA file whose restore path is unreadable, or identifies no snapshot here. */
+enum hf_stored_start_file {
+    HF_STORED_JAR,
+    HF_STORED_UNKNOWN,
+    HF_STORED_GRAPH,
+    HF_STORED_CHECKPOINT
+};
 /* `key` identifies the job, and for a JAR begins with its ID. `pointer` is what the file at `uri` points to. False: no memory. */
 bool hf_stored_starts_note(struct hf_stored_roots *stored, const char *key, const char *cluster,
                            enum hf_stored_start_file kind, const char *uri, const char *pointer);

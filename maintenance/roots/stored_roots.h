@@ -196,11 +196,12 @@ const char *hf_stored_roots_corrupt_neighbour(const struct hf_stored_roots *stor
  * caller owns it. NULL: no memory. */
 json_t *hf_stored_roots_awaited(const struct hf_stored_roots *stored);
 /* Visits the periods of the last HF_STORED_LOST_JOB_MS in which a job with an unknown restore path may have been
- * submitted: each gap, and the moment of each unexplained job that has only JARs. */
+ * submitted: each gap, and the moment of each unexplained job that has only JARs. A job whose HA files have
+ * an unknown restore path counts at any age. */
 void hf_stored_roots_each_submission(const struct hf_stored_roots *stored,
                                      void (*visit)(void *arg, struct hf_store_gap period),
                                      void *arg);
-/* The latest of those jobs that have only JARs. Any earlier snapshot may be its restore path. */
+/* The latest of those jobs. Any earlier snapshot may be its restore path. */
 struct hf_stored_waiting {
     uint64_t submitted_ms; /* 0: there is none */
     char text[HF_ERROR_TEXT_MAX];

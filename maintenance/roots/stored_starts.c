@@ -19,12 +19,14 @@ bool hf_stored_starts_note(struct hf_stored_roots *stored, const char *key, cons
     if (json_object_get(stored->starts, key) == NULL)
         json_object_set_new_nocheck(stored->starts, key, json_object());
     json_t *job = json_object_get(stored->starts, key);
-    json_t *files = hf_json_member(job, kind == HF_STORED_JAR ? "jars" : "others");
+    const bool has_pointer = kind == HF_STORED_GRAPH || kind == HF_STORED_CHECKPOINT;
+    json_t *files = hf_json_member(job, has_pointer ? "others" : "jars");
 
     json_object_del(job, "ms");
     return json_object_set_new(job, "cluster", json_string_nocheck(cluster)) == 0 &&
            json_object_set_new_nocheck(files, uri, json_true()) == 0 &&
-           (kind == HF_STORED_JAR ||
+           (kind != HF_STORED_UNKNOWN || json_object_set_new(job, "unknown", json_true()) == 0) &&
+           (!has_pointer ||
             json_object_set_new(job, kind == HF_STORED_GRAPH ? "graph" : "checkpoint",
                                 json_string_nocheck(pointer)) == 0);
 }
@@ -84,6 +86,13 @@ static uint64_t submission_ms(const struct hf_stored_roots *stored, json_t *job)
     return newest_ms;
 }
 
+/* JARs alone are often a leftover. Any other HA file shows that a service holds the job, however old the file is. */
+static bool may_wait(const json_t *job, uint64_t submitted_ms)
+{
+    return submitted_ms != 0 && (submitted_ms + HF_STORED_LOST_JOB_MS > hf_clock_wall_ms() ||
+                                 json_object_get(job, "unknown") != NULL);
+}
+
 uint64_t hf_stored_roots_submitted_in_gap(const struct hf_stored_roots *stored)
 {
     uint64_t latest_ms = 0;
@@ -120,7 +129,7 @@ void hf_stored_roots_each_submission(const struct hf_stored_roots *stored,
     json_object_foreach(stored->starts, key, job)
     {
         const uint64_t ms = submission_ms(stored, job);
-        if (ms + HF_STORED_LOST_JOB_MS > now_ms)
+        if (may_wait(job, ms))
             visit(arg, (struct hf_store_gap){ms, ms});
     }
 }
@@ -140,7 +149,7 @@ struct hf_stored_waiting hf_stored_roots_waiting(const struct hf_stored_roots *s
     {
         const char *cluster = json_string_value(json_object_get(job, "cluster"));
         const uint64_t ms = submission_ms(stored, job);
-        if (ms == 0 || ms > until_ms || ms + HF_STORED_LOST_JOB_MS <= hf_clock_wall_ms() ||
+        if (!may_wait(job, ms) || ms > until_ms ||
             hf_services_is_unrelated(&stored->services, cluster) ||
             HF_MUTANT(stored_ignores_waiting_jobs))
             continue;
@@ -155,7 +164,7 @@ struct hf_stored_waiting hf_stored_roots_waiting(const struct hf_stored_roots *s
         snprintf(others, sizeof others, " (like %zu other job(s))", count - 1);
     if (count > 0)
         snprintf(latest.text, sizeof latest.text,
-                 "the job %s%s has recent HA files that no named HA service explains, and its "
+                 "the job %s%s has HA files that no named HA service explains, and its "
                  "restore path is unknown here, so it may be waiting to start from any earlier "
                  "snapshot. Name its HA service",
                  name, others);

@@ -222,38 +222,28 @@ class FallbackRecords(WithRecorder):
             self.assert_exist(jar)
 
     def test_a_mirror_keeps_the_restore_point_of_a_job_without_a_record(self):
-        for cause, is_elsewhere in ("empty mount point", False), ("empty mount point", True), ("denied", False), ("denied", True):
+        elsewhere, beside = f"{self.sandbox.work}/volume/mirror", f"{self.storage.root}/mirror"
+        for cause, mirror, uri, is_renamed in (
+                *((cause, elsewhere, "file:" + elsewhere, False) for cause in ("empty mount point", "denied")),
+                *((cause, beside, "s3://bkt/mirror", False) for cause in ("empty mount point", "denied")),
+                *(("empty mount point", beside, "file:" + beside, each) for each in (False, True))):
             self.begin(cause)
-            mirror = f"{self.sandbox.work}/volume/mirror" if is_elsewhere else f"{self.storage.root}/mirror"
-            line = "checkpoints", "mirror", self.uri(self.cp2), mirror if is_elsewhere else self.uri(mirror), "--keep", "1"
+            line = "checkpoints", "mirror", self.uri(self.cp2), uri, "--keep", "1"
             self.checkpoint(f"{self.cp2}/{JOB_C}", 1)
             self.prepare(*line)
             (point,) = Path(mirror).rglob("_metadata")
             job = PluginJob(self, "blue", JOB_A, self.cp1, submit=False)
-            job.session.call("PUT", f"/graphs/{JOB_A}", flink_format.job_graph("blue", claims=f"file:{point.parent}" if is_elsewhere else self.uri(str(point.parent))))
-            self.assertEqual(self.wait_for_records()["failing"], 0)
+            restore_path = f"file:{self.sandbox.work}/pod/restore" if is_renamed else str(point.parent).replace(mirror, uri)
+            if is_renamed:
+                self.later(lambda: self.checkpoint(f"{self.cp1}/{JOB_B}", 1))  # shows that the volume is mounted
+            job.session.call("PUT", f"/graphs/{JOB_A}", flink_format.job_graph("blue", claims=restore_path))
+            self.assertEqual(self.wait_for_records()["failing"], is_renamed)
             self.leave()
             for number in 2, 3, 4:
                 self.clock.advance(wall=30 * DAY)
                 self.checkpoint(f"{self.cp2}/{JOB_C}", number)
                 self.holdfast(*line)
             self.assertEqual(sorted(flink_format.checkpoint_number(each.read_bytes()) for each in Path(mirror).rglob("_metadata")), [1, 4], self.explain(cause))
-
-    def test_a_mirror_in_a_bucket_keeps_the_restore_point_of_a_job_on_a_file_system(self):
-        self.begin("empty mount point")
-        line = "checkpoints", "mirror", self.cp2, "s3://bkt/mirror", "--keep", "1"
-        self.checkpoint(f"{self.cp2}/{JOB_C}", 1)
-        self.prepare(*line)
-        (point,) = Path(self.storage.root, "mirror").rglob("_metadata")
-        job = PluginJob(self, "blue", JOB_A, self.cp1, submit=False)
-        job.session.call("PUT", f"/graphs/{JOB_A}", flink_format.job_graph("blue", claims=f"s3://bkt/{point.parent.relative_to(self.storage.root)}"))
-        self.assertEqual(self.wait_for_records()["failing"], 0)
-        self.leave()
-        for number in 2, 3, 4:
-            self.clock.advance(wall=30 * DAY)
-            self.checkpoint(f"{self.cp2}/{JOB_C}", number)
-            self.holdfast(*line)
-        self.assertEqual(sorted(flink_format.checkpoint_number(each.read_bytes()) for each in Path(self.storage.root, "mirror").rglob("_metadata")), [1, 4], self.explain(""))
 
     def test_a_restore_path_through_a_link_keeps_the_whole_checkpoint(self):
         for evidence, linked in itertools.product(("fallback", "record", "job graph"), ("checkpoint", "job", "metadata")):
@@ -368,7 +358,8 @@ class FallbackRecords(WithRecorder):
             if evidence == "checkpoint":
                 self.later(lambda: self.storage.write(f"{self.storage.ha_directory}/blue/completedCheckpoint0123456789ab",
                                                       flink_format.completed_checkpoint(1, self.uri(path), self.clock.now_ms(), False)))
-            self.clock.advance(wall=HOUR)
+            self.storage.snapshot()
+            self.clock.advance(wall=400 * DAY)
             self.prune()
             self.assert_deleted(used + "/_metadata") if "cccccc" in name else self.assert_intact(used)
 
@@ -390,7 +381,7 @@ class FallbackRecords(WithRecorder):
                 self.assert_deleted(unused + "/_metadata")
 
     def test_a_cleanup_of_the_storage_dir_keeps_the_jar_of_a_copy_that_has_only_a_fallback(self):
-        for directory, options in (*itertools.product((self.cp1, self.cp2, ""), ((), ("--sole",))), (self.cp2, ("--ended-cluster", "blue"))):
+        for directory, options in (*itertools.product((self.cp1, self.cp2, ""), ((), ("--sole",))), (self.cp2, ("--ended-cluster", "blue")), (self.cp2, ("--sole", "--min-age", "2h"))):
             self.sandbox.reset({}, in_bucket=True)
             server, jar, job = self.sandbox.bucket.server, self.jar("blue", f"job_{JOB_A}"), self.submit_with_jar()
             if directory:
@@ -402,7 +393,7 @@ class FallbackRecords(WithRecorder):
             self.wait_for_records()
             server.before_request = None
             self.use_store("store")
-            is_ended = "--ended-cluster" in options
+            is_ended = len(options) > 1  # the cluster is then no longer registered
             self.prepare(*("clusters", "delete", "blue") if is_ended else ("jobs", "delete", "blue", JOB_A), "--yes")
             self.expire_trash()
             if not is_ended:

@@ -215,6 +215,7 @@ class SubmissionRecords(WithRecords):
             self.sandbox.reset({})
             used, _ = self.savepoints()
             self.record("standby", JOB_B, content=content)
+            self.clock.advance(wall=400 * DAY)
             self.prune()
             self.assert_intact(used)
 
