@@ -59,6 +59,7 @@ enum hf_status hf_gc_delete_target(struct hf_cli *cli, struct hf_cli_checkpoint 
                                    struct hf_gc_evidence *evidence, bool *out_is_complete,
                                    struct hf_error *err)
 {
+    char not_checked[HF_ERROR_TEXT_MAX] = "";
     const struct hf_deletion_request request = {
         .target = c->target,
         .job = c->job,
@@ -69,6 +70,7 @@ enum hf_status hf_gc_delete_target(struct hf_cli *cli, struct hf_cli_checkpoint 
         .is_unclaimed = cli->opt.unclaimed,
         .names_daemon = hf_cli_daemon_is_source(cli),
         .names_stock_ha = hf_ha_sources_given(cli),
+        .not_checked = not_checked,
         .load_evidence = load_evidence,
         .has_ended_on_daemon = has_ended,
         .arg = &(struct deleting){cli, evidence, c},
@@ -77,5 +79,7 @@ enum hf_status hf_gc_delete_target(struct hf_cli *cli, struct hf_cli_checkpoint 
     const enum hf_status status = hf_deletion_prepare(&request, evidence, out_is_complete, err);
     if (status == HF_OK && evidence->stored != NULL)
         warn_of_ha_files(evidence->stored, c->uri);
+    if (status == HF_OK && not_checked[0] != '\0')
+        hf_cli_warn("not checked: %s", not_checked);
     return status;
 }

@@ -17,7 +17,6 @@
 #include "cli/common/settings.h"
 #include "maintenance/inventory/run_records.h"
 #include "maintenance/roots/hidden_clusters.h"
-#include "maintenance/roots/locations.h"
 #include "maintenance/sweep/leftover_fallbacks.h"
 
 #include <string.h>
@@ -33,10 +32,6 @@ struct finding {
     /* The directory name of --ended-cluster, or NULL; and its NAMESPACE/CLUSTER, if given so. */
     const char *ended;
     const char *ended_name;
-    /* The IDs of the clusters that have registered this storageDir, as keys, and the argument of
-     * hf_leftover_fallbacks_read. */
-    json_t *registered;
-    json_t *fallbacks;
 };
 
 static struct hf_bytes last_segment(const char *path)
@@ -121,87 +116,38 @@ static bool has_handle_since(const struct finding *f, const char *id, uint64_t s
                 HF_OK);
 }
 
-static enum hf_status add_fallback(struct finding *f, const char *checkpoint_dir, const char *id)
-{
-    return checkpoint_dir[0] == '\0' ||
-                   json_object_set_new(hf_json_member(f->fallbacks, checkpoint_dir), id,
-                                       json_true()) == 0
-               ? HF_OK
-               : HF_NO_MEMORY;
-}
-
-/* A job can have its own checkpoint directory, and its run outlives the cluster's registration. */
-static enum hf_status add_fallback_of_run(struct finding *f, const json_t *run)
-{
-    const char *id = hf_cli_text(run, "cluster", "");
-    char directory[HF_GC_FILES_PATH_MAX];
-
-    if ((!f->cli->opt.sole && json_object_get(f->registered, id) == NULL &&
-         strcmp(id, hf_text_or(f->ended, "")) != 0) ||
-        !hf_location_spell(HF_BYTES_OF_STRING(hf_cli_text(run, "checkpoint_dir", "")), directory))
-        return HF_OK;
-    if (hf_gc_job_is_valid(HF_BYTES_OF_STRING(hf_location_name(directory))))
-        hf_location_parent(directory, directory);
-    return add_fallback(f, directory, id);
-}
-
 /* With --holdfast, a cluster's registration proves that the daemon is authoritative for the cluster's
  * directory in the registered storageDir. */
 static enum hf_status take_registration(struct finding *f, const json_t *cluster)
 {
     const char *id = hf_cli_text(cluster, "cluster", "");
-    const char *storage = hf_cli_text(cluster, "storage_dir", "");
     bool has_leader = hf_cli_text(cluster, "holder", NULL) != NULL;
-    char place[HF_GC_FILES_PATH_MAX];
     enum hf_status status = has_leader ? take_leader(f, id) : HF_OK;
 
     if (status == HF_OK)
         status = hf_storage_dir_activity(f->dir, HF_BYTES_OF_STRING(id),
                                          (uint64_t)hf_json_int(cluster, "registered_ms"));
-    const bool is_here = storage[0] != '\0' &&
-                         hf_gc_target_path(f->target, storage, place) != NULL &&
-                         strcmp(place, f->target->roots[0]) == 0;
-    if (status == HF_OK && is_here)
-        status = json_object_set_new(f->registered, id, json_true()) == 0
-                     ? add_fallback(f, hf_cli_text(cluster, "checkpoint_dir", ""), id)
-                     : HF_NO_MEMORY;
-    if (status == HF_OK && f->cli->opt.holdfast && is_here &&
+    if (status == HF_OK && f->cli->opt.holdfast && hf_leftovers_is_registered(f->target, cluster) &&
         !has_handle_since(f, id, has_leader ? (uint64_t)hf_json_int(cluster, "registered_ms") : 0))
         status = hf_storage_dir_prove(f->dir, HF_BYTES_OF_STRING(id));
     return status;
 }
 
-/* Without the runs, which an older daemon lacks, more files are kept. */
-static enum hf_status take_runs(struct finding *f)
+static enum hf_status take_run(struct finding *f, const json_t *run)
 {
-    json_auto_t *answer = NULL;
-    enum hf_status status = HF_OK;
-    struct hf_error ignored;
-    const json_t *run;
-    size_t i;
-
-    if (hf_cli_get_all(f->cli, "/v1/runs?limit=5000", &answer, &ignored) != HF_OK)
-        return HF_OK;
-    json_array_foreach(json_object_get(answer, "runs"), i, run)
-    {
-        if (status == HF_OK && strcmp(hf_cli_text(run, "ha", ""), "holdfast") == 0)
-            status = hf_storage_dir_run(f->dir, HF_BYTES_OF_STRING(hf_cli_text(run, "cluster", "")),
-                                        HF_BYTES_OF_STRING(hf_cli_text(run, "job_id", "")),
-                                        hf_cli_text(run, "restored_from", ""),
-                                        hf_run_record_last_ms(run));
-        if (status == HF_OK)
-            status = add_fallback_of_run(f, run);
-    }
-    return status;
+    return strcmp(hf_cli_text(run, "ha", ""), "holdfast") == 0
+               ? hf_storage_dir_run(f->dir, HF_BYTES_OF_STRING(hf_cli_text(run, "cluster", "")),
+                                    HF_BYTES_OF_STRING(hf_cli_text(run, "job_id", "")),
+                                    hf_cli_text(run, "restored_from", ""),
+                                    hf_run_record_last_ms(run))
+               : HF_OK;
 }
 
-static enum hf_status take_fallbacks(struct finding *f, struct hf_error *err)
+static enum hf_status take_fallbacks(struct finding *f, const struct hf_fallback_sources *sources,
+                                     struct hf_error *err)
 {
     hf_auto_free struct hf_config *config = NULL;
-    struct hf_error unread = {0};
 
-    if (json_object_size(f->fallbacks) == 0)
-        return HF_OK;
     if (hf_cli_config(f->cli, &config, err) != HF_OK)
         return err->status;
     if (config == NULL && hf_uri_is_remote(f->cli->opt.ha_folder)) {
@@ -210,29 +156,44 @@ static enum hf_status take_fallbacks(struct finding *f, struct hf_error *err)
         hf_config_init(config);
     }
     struct hf_files_by_uri storages = {.config = config};
-    const enum hf_status status = hf_leftover_fallbacks_read(f->dir, f->cli->opt.ha_folder,
-                                                             f->fallbacks, &storages, &unread, err);
+    const enum hf_status status = hf_leftover_fallbacks_read(f->dir, sources, &storages, err);
     hf_files_by_uri_release(&storages);
-    if (unread.status != HF_OK)
-        hf_cli_warn("not checked: the fallback records of other daemons: %s", unread.text);
     return status;
 }
 
-static enum hf_status take_registrations(struct finding *f, struct hf_error *err)
+static enum hf_status take_daemon(struct finding *f, const struct hf_roots *roots, bool is_fallback,
+                                  struct hf_error *err)
 {
-    json_auto_t *answer = NULL;
-    const json_t *cluster;
+    json_auto_t *clusters = NULL;
+    json_auto_t *runs = NULL;
+    struct hf_error why = {0};
+    const json_t *each;
     size_t i;
 
-    enum hf_status status = hf_cli_get_all(f->cli, "/v1/clusters", &answer, err);
-    json_array_foreach(json_object_get(answer, "clusters"), i, cluster)
+    if (hf_cli_get_all(f->cli, "/v1/clusters", &clusters, err) != HF_OK)
+        return err->status;
+    /* An older daemon has no runs. */
+    enum hf_status status = hf_cli_get_all(f->cli, "/v1/runs?limit=5000", &runs, &why);
+    if (status != HF_OK && status != HF_NOT_FOUND)
+        return hf_error_set(err, status, "%s", why.text);
+    const struct hf_fallback_sources sources = {.target = f->target,
+                                                .uri = f->cli->opt.ha_folder,
+                                                .clusters = json_object_get(clusters, "clusters"),
+                                                .runs = json_object_get(runs, "runs"),
+                                                .roots = roots,
+                                                .ended = f->ended};
+    status = HF_OK;
+    json_array_foreach(sources.clusters, i, each)
     {
         if (status == HF_OK)
-            status = take_registration(f, cluster);
+            status = take_registration(f, each);
     }
-    if (status == HF_OK)
-        status = take_runs(f);
-    return status == HF_OK ? take_fallbacks(f, err) : status;
+    json_array_foreach(sources.runs, i, each)
+    {
+        if (status == HF_OK)
+            status = take_run(f, each);
+    }
+    return status == HF_OK && !is_fallback ? take_fallbacks(f, &sources, err) : status;
 }
 
 /* ------------------------------------------------------------- evidence against the options */
@@ -365,7 +326,6 @@ static enum hf_status read_sources(struct finding *f, struct hf_storage_dir_sett
     settings->stores = hf_services_stores(&roots.services);
     f->dir = hf_storage_dir_new(settings);
     enum hf_status status = f->dir != NULL ? take_roots(f, &roots, err) : HF_NO_MEMORY;
-    hf_roots_release(&roots);
     for (size_t i = 0; i < HF_COUNT_OF(settings->stores.at); i++) {
         if (status == HF_OK && settings->ended_store != NULL &&
             strcmp(settings->ended_store, settings->stores.at[i]) == 0)
@@ -375,7 +335,8 @@ static enum hf_status read_sources(struct finding *f, struct hf_storage_dir_sett
                                   settings->ended_store);
     }
     if (status == HF_OK && settings->looked && hf_cli_daemon_is_source(f->cli))
-        status = take_registrations(f, err);
+        status = take_daemon(f, &roots, settings->is_fallback, err);
+    hf_roots_release(&roots);
     if (status == HF_OK && hf_ha_sources_given(f->cli) &&
         (settings->sole || settings->ended != NULL))
         status = check_options(f, err);
@@ -491,10 +452,7 @@ struct hf_gc_target *hf_gc_find_leftovers(struct hf_cli *cli, struct hf_storage_
                                           struct hf_error *err)
 {
     struct hf_storage_dir_settings settings;
-    json_auto_t *registered = json_object();
-    json_auto_t *fallbacks = json_object();
-    struct finding f = {
-        .cli = cli, .target = hf_gc_target_new(), .registered = registered, .fallbacks = fallbacks};
+    struct finding f = {.cli = cli, .target = hf_gc_target_new()};
     enum hf_status status = take_settings(cli, &settings, err);
 
     hf_gc_refs_init(&f.known, HF_STORAGE_DIR_CLUSTERS_MAX);

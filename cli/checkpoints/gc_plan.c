@@ -279,6 +279,27 @@ void hf_gc_cli_plan_init(struct hf_gc_cli_plan *p, struct hf_cli *cli, struct hf
     };
 }
 
+void hf_gc_warn_of_fallbacks(const struct hf_gc_cli_plan *p)
+{
+    const char *cause = hf_storage_dir_unread_cause(p->plan.leftovers, true);
+    const uint64_t *count = p->plan.count;
+
+    if (cause != NULL && count[HF_GC_HA_NO_FALLBACK] > 0)
+        hf_cli_warn("%" PRIu64
+                    " HA file(s) are kept because their cluster's checkpoint directory, where "
+                    "another daemon may have recorded their jobs, was not read: %s. Make it "
+                    "readable here. If no other HA service uses %s, you can instead run `holdfast "
+                    "gc run --ha-folder %s --holdfast --sole`",
+                    count[HF_GC_HA_NO_FALLBACK], cause, p->cli->opt.ha_folder,
+                    p->cli->opt.ha_folder);
+    cause = hf_storage_dir_unread_cause(p->plan.leftovers, false);
+    if (cause != NULL && count[HF_GC_HA_LEFT] + count[HF_GC_HA_ENDED] > 0)
+        hf_cli_warn(
+            "not checked: whether another daemon has recorded a job that needs these HA "
+            "files: %s",
+            cause);
+}
+
 static void warn_of_leftovers(const struct hf_gc_cli_plan *p)
 {
     const uint64_t *count = p->plan.count;
@@ -293,6 +314,7 @@ static void warn_of_leftovers(const struct hf_gc_cli_plan *p)
                     store->cluster, store->id,
                     store->fallback[0] != '\0' ? store->fallback : p->cli->opt.ha_folder,
                     store->id);
+    hf_gc_warn_of_fallbacks(p);
     if (count[HF_GC_HA_OTHER_JOB] > 0 && hf_storage_dir_has_other_job(p->plan.leftovers))
         hf_cli_warn("%" PRIu64
                     " file(s) are kept because their directory has the job graph of a job that no "

@@ -77,6 +77,8 @@ void hf_gc_print_extent(FILE *out, const struct hf_stored_extent *extent);
 void hf_gc_warn_of_extent(const struct hf_stored_extent *extent);
 /* Adds "searched" and "not_searched" if they apply. Returns `object`. */
 json_t *hf_gc_add_extent(json_t *object, const struct hf_stored_extent *extent);
+/* After a plan with --ha-folder: reports fallback records that were not read. */
+void hf_gc_warn_of_fallbacks(const struct hf_gc_cli_plan *p);
 
 /* Adds files and bytes of each verdict: "keep": {"files": 3, "bytes": 4096}, … */
 void hf_gc_add_sums(json_t *object, const struct hf_gc_planning *plan);

@@ -313,7 +313,11 @@ static uint64_t count_expired(const struct hf_survey *survey, enum hf_survey_kin
 static int report_gaps(const struct hf_gc_tree *t)
 {
     int code = hf_cli_survey_end(t->survey);
+    char lapse[HF_ERROR_TEXT_MAX] = "";
 
+    hf_survey_note_lapse(t->survey, lapse);
+    if (t->planned.files > 0 && lapse[0] != '\0')
+        hf_cli_warn("not checked: %s", lapse);
     if (t->planned.files > 0 && !t->cli->opt.quiet &&
         (t->cli->output == HF_CLI_TABLE || t->cli->output == HF_CLI_WIDE))
         hf_gc_print_extent(t->cli->notes, &t->survey->extent);

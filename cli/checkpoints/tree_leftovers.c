@@ -33,6 +33,8 @@ static enum hf_status judge_storage_dir(const struct hf_cli *cli, const char *ur
     p.plan.judged = on_judged;
     p.plan.arg = reasons;
     enum hf_status status = hf_gc_planning_make(&p.plan, err);
+    if (status == HF_OK)
+        hf_gc_warn_of_fallbacks(&p);
     hf_gc_cli_plan_release(&p);
     return status;
 }

@@ -3,7 +3,7 @@
 #include "base/uri.h"
 #include "gc/formats/ha_files.h"
 #include "gc/formats/submission_record.h"
-#include "maintenance/inventory/tree/names.h"
+#include "maintenance/roots/fallback_place.h"
 #include "maintenance/roots/locations.h"
 #include "maintenance/storage/confinement.h"
 #include "maintenance/storage/files_folder.h"
@@ -11,31 +11,6 @@
 
 #include <stdio.h>
 #include <string.h>
-
-/* Writes the directory of the snapshot's job or mirror series, or else of the snapshot. False: it is no absolute URI. */
-static bool home_of(const char *snapshot, char out[HF_GC_FILES_PATH_MAX], bool *out_is_snapshot)
-{
-    char parent[HF_GC_FILES_PATH_MAX];
-
-    if (snapshot[0] == '\0' ||
-        !hf_location_spell(hf_restore_directory(HF_BYTES_OF_STRING(snapshot)), out) ||
-        (out[0] != '/' && !hf_uri_is_remote(out)))
-        return false;
-    hf_location_parent(out, parent);
-    const struct hf_bytes name = HF_BYTES_OF_STRING(hf_location_name(parent));
-    *out_is_snapshot = !hf_gc_job_is_valid(name) && !hf_name_is_series(name);
-    if (!*out_is_snapshot)
-        memcpy(out, parent, sizeof parent);
-    return true;
-}
-
-void hf_fallback_parent(const char *snapshot, char out[HF_GC_FILES_PATH_MAX])
-{
-    if (home_of(snapshot, out, &(bool){false}))
-        hf_location_parent(out, out);
-    else
-        out[0] = '\0';
-}
 
 /* The path comes from a user's job. A snapshot there also shows that its file system is mounted. */
 static enum hf_status check_snapshot(const struct hf_record_job *job, const char *home,
@@ -73,7 +48,7 @@ static const char *resolve(const char *snapshot, char out[HF_GC_FILES_PATH_MAX])
     struct hf_location location;
     bool is_snapshot;
 
-    if (snapshot == NULL || !home_of(snapshot, out, &is_snapshot) || !is_snapshot ||
+    if (snapshot == NULL || !hf_fallback_home(snapshot, out, &is_snapshot) || !is_snapshot ||
         out[0] != '/' || hf_confinement_check(out, &(struct hf_error){0}) != HF_OK ||
         !hf_location_init(&location, out))
         return snapshot;
@@ -128,7 +103,7 @@ static enum hf_status write_beside(const struct hf_record_job *job, const char *
     char home[HF_GC_FILES_PATH_MAX];
     bool is_snapshot;
 
-    if (!home_of(snapshot, home, &is_snapshot))
+    if (!hf_fallback_home(snapshot, home, &is_snapshot))
         return hf_error_set(err, HF_INVALID, "%.200s is not an absolute path", snapshot);
     enum hf_status status = directory_beside(job, home, out, err);
     /* An undo can bring back a snapshot from the trash, so an existing record needs none. */

@@ -15,9 +15,6 @@ struct hf_fallback {
     bool is_linked;
 };
 
-/* Writes the directory in which the fallback for a snapshot is created, or "" for no snapshot. Performs no I/O. */
-void hf_fallback_parent(const char *snapshot, char out[HF_GC_FILES_PATH_MAX]);
-
 /* `cluster` is the path of the job's cluster. `checkpoint` is the job's newest, or "". A job without any snapshot needs no record.
  * `expected_home` is that of held_jobs.h. With `has_ha_files`, a record beside it protects those files. Blocks. */
 HF_MUST_USE enum hf_status hf_fallback_write(const struct hf_record_job *job, const char *cluster,

@@ -12,6 +12,7 @@
 #include "daemon/verify/job_table.h"
 #include "loop/clock.h"
 #include "rpc/patterns.h"
+#include "maintenance/roots/fallback_place.h"
 
 #include <stdio.h>
 #include <string.h>

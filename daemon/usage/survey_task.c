@@ -367,6 +367,17 @@ static void log_waiting_job(const struct hf_survey *survey)
                     hf_log_quote(survey->waiting.text).text);
 }
 
+static void log_omission(const struct survey_task *task)
+{
+    char cause[HF_ERROR_TEXT_MAX];
+
+    hf_text_copy(cause, sizeof cause, task->survey->extent.left_out);
+    hf_survey_note_lapse(task->survey, cause);
+    if (cause[0] != '\0')
+        hf_log_warn("retention.not_searched", "directory=%s cause=%s",
+                    hf_log_quote(task->order.directory.uri).text, hf_log_quote(cause).text);
+}
+
 static void retain(struct survey_task *task)
 {
     struct hf_retention_outcome *outcome = &task->outcome;
@@ -392,10 +403,8 @@ static void retain(struct survey_task *task)
     (void)collector_pause(task, false, NULL);
     log_claims(task->survey);
     log_waiting_job(task->survey);
-    if (outcome->files > 0 && task->survey->extent.left_out[0] != '\0')
-        hf_log_warn("retention.not_searched", "directory=%s cause=%s",
-                    hf_log_quote(task->order.directory.uri).text,
-                    hf_log_quote(task->survey->extent.left_out).text);
+    if (outcome->files > 0)
+        log_omission(task);
     if (outcome->files + outcome->purged > 0)
         hf_log_info("retention.done",
                     "directory=%s plan=%s files=%" PRIu64 " bytes=%" PRIu64 " purged=%" PRIu64,

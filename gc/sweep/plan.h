@@ -117,7 +117,9 @@ enum hf_gc_verdict { HF_GC_KEEP, HF_GC_DELETE, HF_GC_UNCERTAIN };
     X(EXPIRED, DELETE, "older than the retention period")                                          \
     X(HA_GAP, UNCERTAIN,                                                                           \
       "the daemon's store may lack its job; needs --ended-cluster, or --sole after 30 days")       \
-    X(HA_LATER, UNCERTAIN, "written after its cluster stopped, perhaps on another HA service")
+    X(HA_LATER, UNCERTAIN, "written after its cluster stopped, perhaps on another HA service")     \
+    X(HA_NO_FALLBACK, UNCERTAIN,                                                                   \
+      "its cluster's checkpoint directory was not checked for other daemons")
 /* clang-format on */
 
 enum hf_gc_reason {

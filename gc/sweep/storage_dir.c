@@ -16,6 +16,7 @@
 #include "gc/paths.h"
 #include "gc/sweep/job_results.h"
 
+#include <stdio.h>
 #include <string.h>
 
 /* Flink appends 12 random hex digits to a file's name (FileUtils.getRandomFilename). */
@@ -53,6 +54,11 @@ struct hf_storage_dir {
     /* Clusters whose directory has the submission record of a store that was not read. */
     struct hf_gc_refs with_other_store;
     struct hf_other_store other_stores[8];
+    /* For each cluster with an unread fallback, the position of its cause, counted from 1. The index is `keeps`. */
+    struct hf_newest_times unread_fallbacks[2];
+    char **causes;
+    size_t cause_count;
+    const char *unread_cause[2];
     /* With settings.ended_store, by stray_key: the time of a job's newest record of that store, and the last time at which
      * a store that was read is known to have had the job. */
     struct hf_newest_times ended_records;
@@ -131,6 +137,11 @@ void hf_storage_dir_free(struct hf_storage_dir *dir)
     hf_gc_refs_release(&dir->imported);
     hf_gc_refs_release(&dir->with_other_job);
     hf_gc_refs_release(&dir->with_other_store);
+    hf_newest_times_release(&dir->unread_fallbacks[false]);
+    hf_newest_times_release(&dir->unread_fallbacks[true]);
+    while (dir->cause_count > 0)
+        hf_free(dir->causes[--dir->cause_count]);
+    hf_free((void *)dir->causes);
     hf_newest_times_release(&dir->ended_records);
     hf_newest_times_release(&dir->known_runs);
     hf_gc_refs_release(&dir->known_paths);
@@ -343,6 +354,11 @@ static bool is_ended(const struct hf_storage_dir *dir, struct hf_bytes cluster)
     return dir->ended.size > 0 && hf_bytes_equal(dir->ended, cluster);
 }
 
+static bool is_old(const struct hf_storage_dir_settings *s, uint64_t modified_ms)
+{
+    return modified_ms <= s->now_ms && s->now_ms - modified_ms >= s->min_age_ms;
+}
+
 static bool is_named(const struct hf_storage_dir *dir, const struct place *place)
 {
     return (place->form == FORM_STATE || place->form == FORM_OBJECT) &&
@@ -354,6 +370,12 @@ static enum hf_submission_record record_of(const struct hf_storage_dir *dir,
 {
     return place->form == FORM_BLOB ? hf_submission_record_of(place->name, &dir->settings.stores)
                                     : HF_NO_RECORD;
+}
+
+static bool is_of_known_job(const struct hf_storage_dir *dir, const struct place *place)
+{
+    return place->id.size > 0 && hf_gc_refs_has(&dir->jobs, place->id) &&
+           record_of(dir, place) != HF_FOREIGN_RECORD;
 }
 
 static bool is_of_ended_store(const struct hf_storage_dir *dir, const struct place *place)
@@ -573,10 +595,57 @@ enum hf_status hf_storage_dir_fallback(struct hf_storage_dir *dir, const struct 
     return record_of(dir, &place) == HF_FOREIGN_RECORD ? note_other_store(dir, &place, uri) : HF_OK;
 }
 
+enum hf_status hf_storage_dir_unread_fallback(struct hf_storage_dir *dir, const char *cluster,
+                                              const char *cause, bool keeps)
+{
+    const struct hf_bytes id = HF_BYTES_OF_STRING(cluster);
+
+    keeps = keeps && !dir->settings.sole && !is_ended(dir, id);
+    if (dir->cause_count == 0 || strcmp(dir->causes[dir->cause_count - 1], cause) != 0) {
+        char **causes = hf_grow((void *)dir->causes, dir->cause_count, sizeof *causes);
+        if (causes == NULL)
+            return HF_NO_MEMORY;
+        dir->causes = causes;
+        if ((causes[dir->cause_count] = hf_strdup(cause)) == NULL)
+            return HF_NO_MEMORY;
+        dir->cause_count++;
+    }
+    return hf_newest_times_raise(&dir->unread_fallbacks[keeps], id, dir->cause_count)
+               ? HF_OK
+               : HF_NO_MEMORY;
+}
+
+/* Why a fallback that may keep the file was not read, or NULL. */
+static const char *unread_fallback_of(const struct hf_storage_dir *dir, const struct place *place,
+                                      bool keeps)
+{
+    char plain[HF_GC_FILES_PATH_MAX];
+
+    if (dir->cause_count == 0 || (place->form != FORM_BLOB && place->form != FORM_OBJECT))
+        return NULL;
+    snprintf(plain, sizeof plain, "%.*s", (int)place->cluster.size,
+             (const char *)place->cluster.data);
+    if (place->form == FORM_BLOB)
+        hf_percent_decode(plain, "/");
+    const uint64_t at =
+        hf_newest_times_get(&dir->unread_fallbacks[keeps], HF_BYTES_OF_STRING(plain));
+    return at != 0 ? dir->causes[at - 1] : NULL;
+}
+
+const char *hf_storage_dir_unread_cause(const struct hf_storage_dir *dir, bool keeps)
+{
+    return dir->unread_cause[keeps];
+}
+
 enum hf_status hf_storage_dir_show(struct hf_storage_dir *dir, const struct hf_gc_file *file)
 {
     struct place place = place_find(dir, file);
 
+    for (size_t keeps = 0; keeps < HF_COUNT_OF(dir->unread_cause); keeps++) {
+        if (dir->unread_cause[keeps] == NULL && is_old(&dir->settings, file->modified_ms) &&
+            !is_named(dir, &place) && !is_of_known_job(dir, &place))
+            dir->unread_cause[keeps] = unread_fallback_of(dir, &place, keeps);
+    }
     if (place.form == FORM_RESULT)
         return hf_job_results_note(&dir->results, place.deployment, file->modified_ms);
     const enum hf_submission_record record = record_of(dir, &place);
@@ -705,11 +774,6 @@ bool hf_storage_dir_is_covered(const struct hf_storage_dir *dir, const struct hf
     return cluster_certainty(dir, place_parse(file).cluster) == HF_GC_HA_LEFT;
 }
 
-static bool is_old(const struct hf_storage_dir_settings *s, uint64_t modified_ms)
-{
-    return modified_ms <= s->now_ms && s->now_ms - modified_ms >= s->min_age_ms;
-}
-
 bool hf_storage_dir_is_old_graph(const struct hf_storage_dir *dir, const struct hf_gc_file *file)
 {
     struct hf_bytes name = place_parse(file).name;
@@ -803,8 +867,7 @@ enum hf_gc_reason hf_storage_dir_judge(const struct hf_storage_dir *dir,
     if (is_named(dir, &place) ||
         (place.form == FORM_OBJECT && hf_gc_refs_has(&dir->names, place.objects)))
         return HF_GC_HA_NAMED;
-    bool known = place.id.size > 0 && hf_gc_refs_has(&dir->jobs, place.id) &&
-                 record_of(dir, &place) != HF_FOREIGN_RECORD;
+    const bool known = is_of_known_job(dir, &place);
     enum hf_gc_reason sure = place.form == FORM_OBJECT || place.form == FORM_OBJECTS
                                  ? object_certainty(dir, &place)
                                  : cluster_certainty(dir, place.cluster);
@@ -839,5 +902,7 @@ enum hf_gc_reason hf_storage_dir_judge(const struct hf_storage_dir *dir,
     /* Blobs of no job cannot be told apart by job ids: the cluster may still serve them. */
     if (place.form == FORM_BLOB && place.id.size == 0 && sure != HF_GC_HA_ENDED)
         return HF_GC_HA_NO_JOB;
+    if (unread_fallback_of(dir, &place, true) != NULL)
+        return HF_GC_HA_NO_FALLBACK;
     return is_superseded && sure == HF_GC_HA_LEFT ? HF_GC_HA_SUPERSEDED : sure;
 }

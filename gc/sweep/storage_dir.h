@@ -146,6 +146,15 @@ HF_MUST_USE enum hf_status hf_storage_dir_show(struct hf_storage_dir *dir,
 HF_MUST_USE enum hf_status hf_storage_dir_fallback(struct hf_storage_dir *dir,
                                                    const struct hf_gc_file *file, const char *uri);
 
+/* Reports, before any file is shown, that a directory with such files of this cluster was not read. With `keeps`, the
+ * cluster's JARs and checkpoint objects are deleted only with `sole` or `ended`. */
+HF_MUST_USE enum hf_status hf_storage_dir_unread_fallback(struct hf_storage_dir *dir,
+                                                          const char *cluster, const char *cause,
+                                                          bool keeps);
+/* The cause for the first of those clusters that has an old JAR or checkpoint object which no metadata needs, and whose
+ * files are kept for it or not. NULL: none. */
+const char *hf_storage_dir_unread_cause(const struct hf_storage_dir *dir, bool keeps);
+
 /* Whether the file is a handle that no metadata references. False with `sole`. */
 bool hf_storage_dir_is_stray_handle(const struct hf_storage_dir *dir,
                                     const struct hf_gc_file *file);

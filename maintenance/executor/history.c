@@ -673,6 +673,8 @@ struct need_check {
     struct hf_recheck own;
     bool has_waiting;
     struct hf_stored_waiting waiting;
+    /* The time of the oldest snapshot in the run, once `has_waiting` is set. */
+    uint64_t oldest_ms;
 };
 
 /* A retention with --unclaimed, or of version 0.8.0, moves a snapshot to the trash although a job may be waiting to start from it.
@@ -687,6 +689,8 @@ static const struct hf_stored_waiting *awaiting_job(struct need_check *c,
         return NULL;
     if (!c->has_waiting)
         c->waiting = hf_recheck_waiting(recheck, run->marks.changed_ms);
+    if (!c->has_waiting || entry->modified_ms < c->oldest_ms)
+        c->oldest_ms = entry->modified_ms;
     c->has_waiting = true;
     return c->waiting.submitted_ms != 0 && entry->modified_ms <= c->waiting.submitted_ms
                ? &c->waiting
@@ -776,6 +780,8 @@ static enum hf_status check_trash_not_needed(struct purging *p, struct walk *w)
     if (status == HF_OK && p->purge->not_checked[0] == '\0')
         snprintf(p->purge->not_checked, sizeof p->purge->not_checked, "%s",
                  hf_recheck_not_checked(p->is_shared_too_large ? &check.own : &p->shared));
+    if (status == HF_OK && check.has_waiting)
+        hf_stored_note_lapse(&check.waiting, check.oldest_ms, p->purge->not_checked);
     hf_concurrent_unlock(&p->checking);
     hf_recheck_release(&check.own);
     return status == HF_OK ? hf_missed_claims_check(p->store, &w->run, &p->purge->unknown, w->err)

@@ -246,8 +246,21 @@ static void spare_for_submission(void *arg, struct hf_store_gap period)
 
 static void note_omission(struct cleaning *c, const struct hf_mirror_search *search)
 {
-    hf_text_copy(c->work->not_searched, sizeof c->work->not_searched,
-                 hf_stored_roots_extent(search->stored)->left_out);
+    if (c->work->not_searched[0] == '\0')
+        hf_text_copy(c->work->not_searched, sizeof c->work->not_searched,
+                     hf_stored_roots_extent(search->stored)->left_out);
+}
+
+static void note_lapse(struct cleaning *c, const struct hf_mirror_search *search,
+                       const bool *is_expired)
+{
+    const struct hf_stored_waiting waiting = hf_stored_roots_waiting(search->stored, UINT64_MAX);
+
+    for (size_t i = 0; i < c->series->point_count; i++) {
+        if (is_expired[i] && c->series->points[i].is_visible)
+            hf_stored_note_lapse(&waiting, hf_mirror_point_time(&c->series->points[i]),
+                                 c->work->not_searched);
+    }
 }
 
 /* A job that no source lists needs the whole restore point until its first checkpoint. Returns the monotonic time at
@@ -278,8 +291,10 @@ static uint64_t spare_restored(struct cleaning *c, const struct hf_mirror_retent
     sparing.retention.count += SUBMISSION_MARGIN;
     if (has_visible(s, is_expired) && !HF_MUTANT(mirror_ignores_submissions))
         hf_stored_roots_each_submission(search->stored, spare_for_submission, &sparing);
-    if (has_visible(s, is_expired))
+    if (has_visible(s, is_expired)) {
         note_omission(c, search);
+        note_lapse(c, search, is_expired);
+    }
     return is_new ? UINT64_MAX : search->began_at;
 }
 

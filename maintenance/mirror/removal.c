@@ -273,6 +273,11 @@ static enum hf_status check_files(struct hf_mirror_removal *r, const struct hf_m
                    search != NULL ? hf_stored_roots_extent(search->stored)->left_out : "");
     if (set->count > 0 && r->not_checked[0] == '\0')
         hf_text_copy(r->not_checked, sizeof r->not_checked, gap);
+    if (set->count > 0 && search != NULL && !r->is_unclaimed && s->point_count > 0) {
+        const struct hf_stored_waiting waiting =
+            hf_stored_roots_waiting(search->stored, UINT64_MAX);
+        hf_stored_note_lapse(&waiting, hf_mirror_point_time(&s->points[0]), r->not_checked);
+    }
     return HF_OK;
 }
 

@@ -229,7 +229,11 @@ enum hf_status hf_deletion_prepare(const struct hf_deletion_request *request,
         status = check_newest(request, written_ms, err);
     if (status == HF_OK)
         status = check_unexplained(request, evidence, err);
-    if (status == HF_OK && written_ms != 0 && evidence->stored != NULL && !request->is_unclaimed)
+    if (status == HF_OK && written_ms != 0 && evidence->stored != NULL && !request->is_unclaimed) {
+        const struct hf_stored_waiting waiting =
+            hf_stored_roots_waiting(evidence->stored, UINT64_MAX);
+        hf_stored_note_lapse(&waiting, written_ms, request->not_checked);
         status = hf_stored_roots_check_snapshot(evidence->stored, written_ms, err);
+    }
     return status == HF_OK ? hf_gc_target_ready(target, err) : status;
 }

@@ -22,6 +22,8 @@ struct hf_deletion_request {
     bool is_unclaimed;
     bool names_daemon;
     bool names_stock_ha;
+    /* Receives the text of hf_stored_note_lapse. */
+    char *not_checked;
     /* Prepares and refreshes the evidence. */
     enum hf_status (*load_evidence)(void *arg, const char *directory,
                                     struct hf_gc_evidence *evidence, struct hf_error *err);

@@ -205,7 +205,14 @@ void hf_stored_roots_each_submission(const struct hf_stored_roots *stored,
 struct hf_stored_waiting {
     uint64_t submitted_ms; /* 0: there is none */
     char text[HF_ERROR_TEXT_MAX];
+    /* The same for the jobs whose JARs are too old to keep snapshots. */
+    uint64_t lapsed_ms;
+    char lapsed[HF_ERROR_TEXT_MAX];
 };
+/* For the deletion of a snapshot that was written at `written_ms`: if it precedes such old JARs, appends their job to
+ * `not_checked`. */
+void hf_stored_note_lapse(const struct hf_stored_waiting *waiting, uint64_t written_ms,
+                          char not_checked[HF_ERROR_TEXT_MAX]);
 /* Considers the submissions up to `until_ms`. */
 struct hf_stored_waiting hf_stored_roots_waiting(const struct hf_stored_roots *stored,
                                                  uint64_t until_ms);

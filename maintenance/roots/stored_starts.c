@@ -12,6 +12,7 @@
 #include "maintenance/storage/confinement.h"
 
 #include <stdio.h>
+#include <string.h>
 
 bool hf_stored_starts_note(struct hf_stored_roots *stored, const char *key, const char *cluster,
                            enum hf_stored_start_file kind, const char *uri, const char *pointer)
@@ -134,12 +135,11 @@ void hf_stored_roots_each_submission(const struct hf_stored_roots *stored,
     }
 }
 
-struct hf_stored_waiting hf_stored_roots_waiting(const struct hf_stored_roots *stored,
-                                                 uint64_t until_ms)
+/* Returns the latest submission up to `until_ms` of the jobs that may wait, or of the others, and describes its job. */
+static uint64_t latest_submission(const struct hf_stored_roots *stored, uint64_t until_ms,
+                                  bool is_waiting, char *out, size_t size)
 {
-    struct hf_stored_waiting latest = {0};
-    char name[128] = "";
-    char others[48] = "";
+    uint64_t latest_ms = 0;
     char shown[64];
     size_t count = 0;
     const char *key;
@@ -149,26 +149,53 @@ struct hf_stored_waiting hf_stored_roots_waiting(const struct hf_stored_roots *s
     {
         const char *cluster = json_string_value(json_object_get(job, "cluster"));
         const uint64_t ms = submission_ms(stored, job);
-        if (!may_wait(job, ms) || ms > until_ms ||
+        if (ms == 0 || may_wait(job, ms) != is_waiting || ms > until_ms ||
             hf_services_is_unrelated(&stored->services, cluster) ||
             HF_MUTANT(stored_ignores_waiting_jobs))
             continue;
         count++;
-        if (ms <= latest.submitted_ms)
+        if (ms <= latest_ms)
             continue;
-        latest.submitted_ms = ms;
-        snprintf(name, sizeof name, "%.*s of cluster %s", (int)HF_GC_JOB_SIZE, key,
+        latest_ms = ms;
+        snprintf(out, size, "the job %.*s of cluster %s", (int)HF_GC_JOB_SIZE, key,
                  hf_text_show(cluster, shown, sizeof shown));
     }
     if (count > 1)
-        snprintf(others, sizeof others, " (like %zu other job(s))", count - 1);
-    if (count > 0)
+        snprintf(out + strlen(out), size - strlen(out), " (like %zu other job(s))", count - 1);
+    return latest_ms;
+}
+
+struct hf_stored_waiting hf_stored_roots_waiting(const struct hf_stored_roots *stored,
+                                                 uint64_t until_ms)
+{
+    struct hf_stored_waiting latest = {0};
+    char job[176];
+
+    latest.submitted_ms = latest_submission(stored, until_ms, true, job, sizeof job);
+    if (latest.submitted_ms != 0)
         snprintf(latest.text, sizeof latest.text,
-                 "the job %s%s has HA files that no named HA service explains, and its "
-                 "restore path is unknown here, so it may be waiting to start from any earlier "
-                 "snapshot. Name its HA service",
-                 name, others);
+                 "%s has HA files that no named HA service explains, and its restore path is "
+                 "unknown here, so it may be waiting to start from any earlier snapshot. Name its "
+                 "HA service",
+                 job);
+    latest.lapsed_ms = latest_submission(stored, until_ms, false, job, sizeof job);
+    if (latest.lapsed_ms != 0)
+        snprintf(latest.lapsed, sizeof latest.lapsed,
+                 "%s, which may be waiting on an unnamed daemon to start from an earlier snapshot. "
+                 "It has only JARs, which no longer keep snapshots after 7 days",
+                 job);
     return latest;
+}
+
+void hf_stored_note_lapse(const struct hf_stored_waiting *waiting, uint64_t written_ms,
+                          char not_checked[HF_ERROR_TEXT_MAX])
+{
+    const size_t used = strlen(not_checked);
+
+    if (waiting->lapsed_ms != 0 && written_ms <= waiting->lapsed_ms &&
+        strstr(not_checked, waiting->lapsed) == NULL)
+        snprintf(not_checked + used, HF_ERROR_TEXT_MAX - used, "%s%.400s", used > 0 ? "; " : "",
+                 waiting->lapsed);
 }
 
 uint64_t hf_stored_roots_kept_until(const struct hf_stored_roots *stored, uint64_t written_ms)

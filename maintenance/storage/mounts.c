@@ -136,6 +136,19 @@ enum hf_mount hf_mount_of_directory(const char *directory)
     return hf_is_mount_point(configured) ? HF_MOUNT_EMPTY : HF_MOUNT_UNKNOWN;
 }
 
+bool hf_mount_seems_unused(const char *directory, const char *storage_dir)
+{
+    const char *path = hf_uri_local_path(directory);
+    const char *other = hf_uri_local_path(storage_dir);
+    char mount[HF_GC_FILES_PATH_MAX];
+    char own[HF_GC_FILES_PATH_MAX];
+
+    return path != NULL && other != NULL &&
+           hf_mount_require(path, &(struct hf_error){0}) == HF_OK &&
+           hf_mount_point_of(path, mount) && hf_mount_point_of(other, own) &&
+           strcmp(mount, own) == 0;
+}
+
 const char *hf_path_job_segment(const char *path)
 {
     const char *found = NULL;

@@ -26,6 +26,10 @@ enum hf_mount hf_mount_of_directory(const char *directory);
 /* The same for the directory that a missing file belongs to. */
 enum hf_mount hf_mount_of_file(const char *path);
 
+/* For a configured checkpoint directory that is missing or empty, and in which no checkpoint is known. Flink creates none for
+ * a job without checkpoints. On the file system of the storageDir, that is a likelier cause than a missing mount. Both are URIs. */
+bool hf_mount_seems_unused(const char *directory, const char *storage_dir);
+
 bool hf_is_mount_point(const char *directory);
 /* Writes the mount point of the file system on which an absolute local path is, or would be created. */
 bool hf_mount_point_of(const char *path, char out[HF_GC_FILES_PATH_MAX]);

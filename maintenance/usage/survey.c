@@ -212,6 +212,15 @@ size_t hf_survey_count_awaited(const struct hf_survey *survey)
     return count;
 }
 
+void hf_survey_note_lapse(const struct hf_survey *survey, char not_checked[HF_ERROR_TEXT_MAX])
+{
+    for (size_t i = 0; i < survey->count; i++) {
+        const struct hf_survey_directory *d = survey->directories[i];
+        for (size_t k = 0; d->is_expired && k < d->checkpoint_count; k++)
+            hf_stored_note_lapse(&survey->waiting, d->checkpoints[k].written_ms, not_checked);
+    }
+}
+
 void hf_survey_forget_files(struct hf_survey *survey)
 {
     for (size_t i = 0; i < survey->count; i++)

@@ -338,6 +338,8 @@ bool hf_survey_may_be_awaited(const struct hf_survey *survey,
                               const struct hf_survey_directory *directory);
 /* How many of those directories a retention has postponed. */
 size_t hf_survey_count_awaited(const struct hf_survey *survey);
+/* Calls hf_stored_note_lapse for each expired snapshot. */
+void hf_survey_note_lapse(const struct hf_survey *survey, char not_checked[HF_ERROR_TEXT_MAX]);
 
 /* Frees the listing, for a caller that needs only the sums. hf_survey_each_file then finds no file. */
 void hf_survey_forget_files(struct hf_survey *survey);

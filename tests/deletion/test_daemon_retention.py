@@ -471,6 +471,7 @@ class DaemonRetention(Retention):
         self.clock.advance(wall=8 * DAY)
         self.turn()
         self.assert_deleted(checkpoint + "/_metadata")
+        self.assertRegex(read(self.daemon.log), b"retention.not_searched .*of cluster standby")
 
     def test_prune_waits_with_the_daemon_if_only_the_storage_shows_an_old_copy(self):
         """The copy is too recent for a gap, and lacks the import of an old checkpoint."""

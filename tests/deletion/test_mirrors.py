@@ -669,7 +669,7 @@ class JobsFromMirrors(MirrorScenario):
                                    flink_format.completed_checkpoint(2, self.uri(self.checkpoint(f"{self.cp2}/{JOB_B}", 2)), self.clock.now_ms(), True))
             else:
                 self.storage.remove(f"{self.storage.ha_directory}/standby/{name}")
-            self.prepare(*line)
+            self.assertEqual(f"job {JOB_B} of cluster standby" in self.prepare(*line).output, not starts)
             self.assertEqual(self.numbers_outside(), [6])
 
     def test_a_mirrors_directory_remains_for_an_unlisted_job_that_has_only_jars(self):
@@ -681,6 +681,9 @@ class JobsFromMirrors(MirrorScenario):
         deletion = "checkpoints", "delete", self.uri(series), "--ended", "--holdfast"
         result = self.attempt(*deletion)
         self.assertEqual((result.code, f"job {JOB_B} of cluster standby" in result.output, self.numbers()), (5, True, [1]))
+        self.clock.advance(wall=8 * DAY)
+        self.assertIn(JOB_B, self.prepare(*deletion, "--dry-run").output)
+        self.clock.advance(wall=-8 * DAY)
         self.prepare(*deletion, "--unclaimed", "--yes")
         self.assert_deleted(series)
 

@@ -73,6 +73,25 @@ class WaitingJobs(SecondDaemon):
             self.prune()
             self.assert_deleted(savepoint + "/_metadata", checkpoint + "/_metadata")
 
+    def test_a_deletion_reports_the_job_whose_week_has_passed(self):
+        for is_earlier, command in itertools.product((True, False), ("prune", "checkpoint", "cluster")):
+            self.sandbox.reset({})
+            if not is_earlier:
+                self.submit()
+            checkpoint, _ = self.cancelled_job() if command == "cluster" else self.ended(self.cp1, JOB_C)
+            if is_earlier:
+                self.submit()
+            self.clock.advance(wall=40 * DAY)
+            outputs = [self.prune().output if command == "prune" else self.prepare(*{
+                "checkpoint": ("checkpoints", "delete", self.uri(checkpoint), "--ended", "--holdfast"), "cluster": ("clusters", "delete", "blue", "--with-files")}[command], "--yes").output]
+            self.assert_deleted(checkpoint + "/_metadata")
+            if command == "prune":
+                self.storage.snapshot()
+                self.clock.advance(wall=8 * DAY)
+                outputs.append(self.prepare("gc", "purge", "--folder", self.storage.root, "--holdfast", "--yes").output)
+            for output in outputs:
+                self.assertEqual(f"job {JOB_B} of cluster standby" in output, is_earlier, self.explain(command))
+
     def test_a_retention_also_keeps_a_snapshot_that_has_expired_long_ago(self):
         checkpoint, _ = self.ended(self.cp1, days=400)
         self.submit()

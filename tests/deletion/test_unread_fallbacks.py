@@ -1,0 +1,119 @@
+"""Commands that delete JARs must find the fallback records of other daemons, or report the directories that they cannot read."""
+import itertools
+import os
+import shutil
+
+from tests.deletion import flink_format
+from tests.deletion.clock import DAY
+from tests.deletion.scenario import JOB_A, JOB_B, PluginJob
+from tests.deletion.test_daemon_records import WithRecorder
+from tests.deletion.test_submission_records import OTHER_STORE, SUGGESTED
+from tests.lib.fake_s3 import ACCESS_DENIED, error
+from tests.rpc.test_runs import facts
+
+NO_BUCKET = error(404, "NoSuchBucket")
+UNCHECKED = "not checked: whether another daemon"
+
+
+class UnreadFallbacks(WithRecorder):
+    def leftovers(self):
+        files = self.jar("blue", f"job_{JOB_B}"), self.object_file(JOB_B, "ba9876543210-1")
+        self.storage.snapshot()
+        self.clock.advance(wall=2 * DAY)
+        return files
+
+    def clean(self, *options):
+        return self.prepare("gc", "run", "--ha-folder", self.uri(self.storage.ha_directory), "--holdfast", *options, "--yes")
+
+    def lead(self, cluster, checkpoint_dir, storage_dir=None):
+        return self.daemon.lead(cluster, checkpoint_dir, storage_dir or self.uri(self.storage.ha_directory), "first")
+
+    def deny(self, directory):
+        self.sandbox.bucket.server.before_request = lambda request: ACCESS_DENIED if directory in str(request) and "holdfast-records" in str(request) else None
+
+    def test_ha_files_are_kept_while_a_fallback_cannot_be_read(self):
+        for cause, command in itertools.product(("denied", "not configured", "no bucket", "missing", "empty", "other file system"), ("gc run", "prune")):
+            self.sandbox.reset({}, in_bucket=cause in ("denied", "no bucket"))
+            files = self.leftovers()
+            if elsewhere := {"not configured": "viewfs://cluster/cp", "no bucket": "s3://other/cp", "other file system": "file:/dev/missing/cp"}.get(cause):
+                self.lead("blue", elsewhere)
+            else:
+                job = PluginJob(self, "blue", JOB_A, self.cp1)
+                job.complete(1)
+                job.cancel()
+                self.lead("blue", self.uri(self.cp1))
+            if cause == "denied":
+                self.deny("cp1")
+            elif cause == "no bucket":
+                self.sandbox.bucket.server.before_request = lambda request: NO_BUCKET if request.path.startswith("/other") else None
+            elif cause in ("missing", "empty"):
+                shutil.rmtree(self.cp1)
+                if cause == "empty":
+                    os.mkdir(self.cp1)
+            result = self.clean() if command == "gc run" else self.holdfast("prune", self.uri(self.storage.ha_directory), "--holdfast", "--yes")
+            self.assert_exist(*files)
+            self.assertIn("2 HA file(s) are kept", result.output, self.explain(cause))
+            self.assertIn(UNCHECKED, self.prepare(*SUGGESTED.search(result.output)[1].split(), "--yes").output)
+            self.assert_deleted(*files)
+
+    def test_a_checkpoint_directory_that_flink_has_never_created_only_causes_a_warning(self):
+        files = self.leftovers()
+        self.lead("blue", self.uri(self.cp1))
+        self.assertIn(UNCHECKED, self.clean().output)
+        self.assert_deleted(*files)
+        self.assertNotIn("warning", self.clean().output)
+
+    def test_the_checkpoint_directories_of_other_clusters_keep_nothing(self):
+        self.sandbox.reset({}, in_bucket=True)
+        files = self.leftovers()
+        self.lead("blue", self.uri(self.cp1))
+        self.lead("staging/blue", self.uri(self.cp2), self.uri(f"{self.storage.root}/staging"))
+        self.jar("green", "no_job")
+        self.lead("green", self.uri(self.cp2))
+        self.deny("cp2")
+        self.assertNotIn("checkpoint directory", self.clean().output)
+        self.assert_deleted(*files)
+
+    def test_a_fallback_counts_if_the_cluster_knows_the_storage_dir_by_another_name(self):
+        for options in (), ("--sole",):
+            self.sandbox.reset({})
+            jar, stray = self.leftovers()
+            job = PluginJob(self, "blue", JOB_A, self.cp1)
+            self.commit(job)
+            job.suspend()
+            self.lead("blue", self.uri(self.cp1), f"file:{self.sandbox.work}/pod/ha")
+            self.storage.write(fallback := f"{self.cp1}/.holdfast-records/blue/blob/job_{JOB_B}/blob_holdfast-{OTHER_STORE}-00000000-01234567", b'{"format": 1, "restore_path": ""}')
+            self.clean(*options)
+            self.assert_exist(jar, stray)
+            self.storage.remove(fallback)
+            self.clean(*options)
+            self.assert_deleted(stray)
+
+    def test_a_retirement_keeps_the_jar_of_a_job_whose_checkpoint_directory_may_not_be_mounted(self):
+        for directory, options in ("/dev/missing/cp", ()), ("/dev/missing/cp", ("--unclaimed",)), (self.cp1, ()):
+            self.sandbox.reset({})
+            jar = self.jar("blue", f"job_{JOB_A}")
+            self.submit_with_jar().suspend()
+            self.lead("blue", "file:" + directory).close()
+            result = self.holdfast("clusters", "delete", "blue", "--with-files", *options, "--yes")
+            is_kept = directory != self.cp1 and not options
+            self.assertEqual((result.code, os.path.exists(jar), UNCHECKED in result.output), (8 * is_kept, is_kept, not is_kept), result.output)
+
+    def test_the_jar_of_a_copy_that_has_only_a_fallback_and_no_checkpoint_is_kept(self):
+        for in_bucket, command, is_beside_savepoint in itertools.product((True, False), ("retire", "retire unclaimed", "clean"), (False, True)):
+            self.sandbox.reset({}, in_bucket=in_bucket)
+            used, _ = self.savepoints()
+            jar, job = self.jar("blue", f"job_{JOB_A}"), PluginJob(self, "blue", JOB_A, self.cp1, submit=False)
+            job.session.call("PUT", f"/graphs/{JOB_A}", flink_format.job_graph("blue"), facts(graph={"restore_path": self.uri(used)}))
+            job.suspend()
+            records = f"{os.path.dirname(used) if is_beside_savepoint else self.cp1}/.holdfast-records"
+            self.storage.write(f"{records}/blue/blob/job_{JOB_A}/blob_holdfast-{OTHER_STORE}-00000000-01234567", b'{"format": 1, "restore_path": ""}')
+            if command == "clean":
+                self.prepare("jobs", "delete", "blue", JOB_A, "--yes")
+                self.expire_trash()
+                self.lead("blue", self.uri(self.cp1))
+                result = self.clean("--sole")
+            else:
+                result = self.holdfast("clusters", "delete", "blue", "--with-files", *("--unclaimed",) * ("unclaimed" in command), "--yes")
+            self.assert_exist(jar)
+            self.assertEqual(self.storage.path_of(SUGGESTED.search(result.output)[1].split()[3]), records)
