@@ -97,19 +97,19 @@ static void print_job(const struct hf_cli *cli, const json_t *job, long long id)
         hf_cli_print(cli->out, "The newest restore point is %s\n", path);
 }
 
-static void warn_of_postponement(struct mirroring *m, uint64_t until_ms)
+static void warn_of_postponement(struct mirroring *m, const struct hf_mirror_work *work)
 {
+    const uint64_t until_ms = work->postponed_until_ms;
     char until[32];
 
     if (until_ms <= m->postponed_until_ms)
         return;
     m->postponed_until_ms = until_ms;
-    hf_cli_warn(
-        "expired restore points are kept until %s, because an unlisted job may start "
-        "from them: "
-        "the daemon's store was restored or had an outage, or the storage has HA files of such a "
-        "job. They remain longer while its restore path is unknown",
-        hf_date_text(until_ms, HF_DATE_RFC3339, until, sizeof until));
+    hf_cli_warn("expired restore points are kept until %s or later, because %s",
+                hf_date_text(until_ms, HF_DATE_RFC3339, until, sizeof until),
+                hf_text_or(work->awaited,
+                           "the daemon's store was restored or had an outage, so it may lack a job "
+                           "that starts from them"));
 }
 
 /* Returns the job's failure. A directory without a checkpoint has none, and adds no entry. */
@@ -142,7 +142,7 @@ static enum hf_status report_job(struct mirroring *m, size_t index, json_t *entr
             "were left for the "
             "next run",
             job.directory);
-    warn_of_postponement(m, work->postponed_until_ms);
+    warn_of_postponement(m, work);
     if (work->doubt.status == HF_CONFLICT && work->has_published && !mirrored->has_doubted)
         hf_cli_warn("%s", work->doubt.text);
     mirrored->has_doubted |= work->doubt.status == HF_CONFLICT && work->has_published;

@@ -207,8 +207,32 @@ struct hf_gc_purging {
     struct hf_gc_runs runs;
     json_t *nested;
     struct hf_gc_evidence evidence;
+    struct hf_known_fallbacks *fallbacks;
     struct pass pass;
 };
+
+/* Few runs have HA files, so the daemon is asked only for those. */
+static enum hf_status get_fallbacks(void *arg, struct hf_fallbacks **out, struct hf_error *err)
+{
+    struct hf_gc_purging *p = arg;
+    struct hf_known_fallbacks *loaded = NULL;
+    struct hf_roots roots = {0};
+    enum hf_status status = HF_OK;
+
+    if (p->fallbacks == NULL) {
+        status = load_roots(&p->loading, &roots, err);
+        if (status == HF_OK)
+            status =
+                hf_known_fallbacks_load(p->loading.cli, p->runs.target->uri, &roots, &loaded, err);
+        hf_roots_release(&roots);
+        if (status == HF_OK)
+            p->fallbacks = loaded;
+        else
+            hf_known_fallbacks_free(loaded);
+    }
+    *out = status == HF_OK ? &p->fallbacks->is : NULL;
+    return status;
+}
 
 static enum hf_status count(struct hf_gc_purging *p, struct hf_cli_number older_than,
                             struct hf_error *err)
@@ -219,18 +243,21 @@ static enum hf_status count(struct hf_gc_purging *p, struct hf_cli_number older_
     bool has_source = hf_cli_daemon_is_source(cli) || hf_cli_stock_ha_is_source(cli);
 
     p->roots = (struct hf_roots_loader){load_roots, &p->loading};
-    p->pass = (struct pass){.request = {.id = runs->id,
-                                        .job = runs->job,
-                                        .sources = {.roots = &p->roots,
-                                                    .storages = &evidence->storages,
-                                                    .cache = evidence->cache,
-                                                    .registrations = hf_gc_registrations(cli)},
-                                        .is_unclaimed = cli->opt.unclaimed,
-                                        .ended_store = cli->opt.ended_store,
-                                        .mode = HF_GC_COUNT,
-                                        .now_ms = hf_clock_wall_ms(),
-                                        .older_ms = hf_cli_number_or(older_than, HF_CLI_PURGE_MS)},
-                            .due = json_object()};
+    p->pass = (struct pass){
+        .request = {.id = runs->id,
+                    .job = runs->job,
+                    .sources = {.roots = &p->roots,
+                                .storages = &evidence->storages,
+                                .cache = evidence->cache,
+                                .registrations = hf_gc_registrations(cli)},
+                    .is_unclaimed = cli->opt.unclaimed,
+                    .get_fallbacks = hf_cli_daemon_is_source(cli) ? get_fallbacks : NULL,
+                    .fallbacks_arg = p,
+                    .ended_store = cli->opt.ended_store,
+                    .mode = HF_GC_COUNT,
+                    .now_ms = hf_clock_wall_ms(),
+                    .older_ms = hf_cli_number_or(older_than, HF_CLI_PURGE_MS)},
+        .due = json_object()};
     if (runs->id != NULL && !older_than.given)
         p->pass.request.now_ms = UINT64_MAX; /* any age */
     enum hf_status status = hf_gc_runs_each(cli, runs, p->nested, purge_directory, &p->pass, err);
@@ -269,6 +296,8 @@ enum hf_status hf_gc_purging_perform(struct hf_gc_purging *p, struct hf_error *e
 {
     p->pass = (struct pass){.request = p->pass.request, .due = p->pass.due};
     p->pass.request.mode = HF_GC_PERFORM;
+    hf_known_fallbacks_free(p->fallbacks); /* the confirmation can take long */
+    p->fallbacks = NULL;
     return hf_gc_runs_each(p->loading.cli, &p->runs, p->nested, purge_directory, &p->pass, err);
 }
 
@@ -288,6 +317,7 @@ void hf_gc_purging_close(struct hf_gc_purging *p)
         return;
     json_decref(p->pass.due);
     json_decref(p->nested);
+    hf_known_fallbacks_free(p->fallbacks);
     hf_gc_evidence_release(&p->evidence);
     hf_gc_target_free(p->runs.target);
     hf_free(p);
@@ -369,9 +399,9 @@ const struct hf_cli_command hf_command_gc_purge = {
           .help = "the checkpoint directory of one job; runs of other jobs are excluded"},
          {"ha-folder",
           .help = "the high-availability.storageDir directory of `gc run --ha-folder`"},
-         {"unclaimed", .excludes = "ha-folder",
-          .help = "confirm that no job waits to start from a snapshot in the trash, or needs the "
-                  "restore path of an ended job"},
+         {"unclaimed",
+          .help = "confirm that no job waits to start from a snapshot in the trash, needs the "
+                  "restore path of an ended job, or is recorded in an unreadable directory"},
          {"ended-store", .help = "a metadata store that is lost or out of use, whose deletions of "
                                  "clusters no longer keep their files"},
          {"older-than",

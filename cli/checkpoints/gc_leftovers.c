@@ -3,21 +3,16 @@
  * contradicts --ended-cluster or --sole. gc/sweep/storage_dir.h then judges each file. */
 #include "cli/checkpoints/gc_leftovers.h"
 
-#include "backends/common/json_buf.h"
-#include "base/memory.h"
 #include "base/mutant.h"
 #include "base/text.h"
-#include "base/uri.h"
 #include "cli/checkpoints/gc.h"
 #include "cli/common/client.h"
 #include "cli/common/command.h"
 #include "cli/common/ha_sources.h"
 #include "cli/common/output.h"
 #include "cli/common/roots.h"
-#include "cli/common/settings.h"
 #include "maintenance/inventory/run_records.h"
 #include "maintenance/roots/hidden_clusters.h"
-#include "maintenance/sweep/leftover_fallbacks.h"
 
 #include <string.h>
 
@@ -32,6 +27,7 @@ struct finding {
     /* The directory name of --ended-cluster, or NULL; and its NAMESPACE/CLUSTER, if given so. */
     const char *ended;
     const char *ended_name;
+    struct hf_known_fallbacks *known_fallbacks;
 };
 
 static struct hf_bytes last_segment(const char *path)
@@ -121,13 +117,18 @@ static bool has_handle_since(const struct finding *f, const char *id, uint64_t s
 static enum hf_status take_registration(struct finding *f, const json_t *cluster)
 {
     const char *id = hf_cli_text(cluster, "cluster", "");
+    const char *storage = hf_cli_text(cluster, "storage_dir", "");
     bool has_leader = hf_cli_text(cluster, "holder", NULL) != NULL;
+    char place[HF_GC_FILES_PATH_MAX];
     enum hf_status status = has_leader ? take_leader(f, id) : HF_OK;
 
     if (status == HF_OK)
         status = hf_storage_dir_activity(f->dir, HF_BYTES_OF_STRING(id),
                                          (uint64_t)hf_json_int(cluster, "registered_ms"));
-    if (status == HF_OK && f->cli->opt.holdfast && hf_leftovers_is_registered(f->target, cluster) &&
+    const bool is_here = storage[0] != '\0' &&
+                         hf_gc_target_path(f->target, storage, place) != NULL &&
+                         strcmp(place, f->target->roots[0]) == 0;
+    if (status == HF_OK && f->cli->opt.holdfast && is_here &&
         !has_handle_since(f, id, has_leader ? (uint64_t)hf_json_int(cluster, "registered_ms") : 0))
         status = hf_storage_dir_prove(f->dir, HF_BYTES_OF_STRING(id));
     return status;
@@ -143,57 +144,27 @@ static enum hf_status take_run(struct finding *f, const json_t *run)
                : HF_OK;
 }
 
-static enum hf_status take_fallbacks(struct finding *f, const struct hf_fallback_sources *sources,
-                                     struct hf_error *err)
-{
-    hf_auto_free struct hf_config *config = NULL;
-
-    if (hf_cli_config(f->cli, &config, err) != HF_OK)
-        return err->status;
-    if (config == NULL && hf_uri_is_remote(f->cli->opt.ha_folder)) {
-        if ((config = hf_calloc(1, sizeof *config)) == NULL)
-            return HF_NO_MEMORY;
-        hf_config_init(config);
-    }
-    struct hf_files_by_uri storages = {.config = config};
-    const enum hf_status status = hf_leftover_fallbacks_read(f->dir, sources, &storages, err);
-    hf_files_by_uri_release(&storages);
-    return status;
-}
-
-static enum hf_status take_daemon(struct finding *f, const struct hf_roots *roots, bool is_fallback,
+static enum hf_status take_daemon(struct finding *f, const struct hf_roots *roots,
                                   struct hf_error *err)
 {
-    json_auto_t *clusters = NULL;
-    json_auto_t *runs = NULL;
-    struct hf_error why = {0};
     const json_t *each;
     size_t i;
 
-    if (hf_cli_get_all(f->cli, "/v1/clusters", &clusters, err) != HF_OK)
-        return err->status;
-    /* An older daemon has no runs. */
-    enum hf_status status = hf_cli_get_all(f->cli, "/v1/runs?limit=5000", &runs, &why);
-    if (status != HF_OK && status != HF_NOT_FOUND)
-        return hf_error_set(err, status, "%s", why.text);
-    const struct hf_fallback_sources sources = {.target = f->target,
-                                                .uri = f->cli->opt.ha_folder,
-                                                .clusters = json_object_get(clusters, "clusters"),
-                                                .runs = json_object_get(runs, "runs"),
-                                                .roots = roots,
-                                                .ended = f->ended};
-    status = HF_OK;
-    json_array_foreach(sources.clusters, i, each)
+    enum hf_status status =
+        hf_known_fallbacks_load(f->cli, f->cli->opt.ha_folder, roots, &f->known_fallbacks, err);
+    if (status != HF_OK)
+        return status;
+    json_array_foreach(json_object_get(f->known_fallbacks->clusters, "clusters"), i, each)
     {
         if (status == HF_OK)
             status = take_registration(f, each);
     }
-    json_array_foreach(sources.runs, i, each)
+    json_array_foreach(json_object_get(f->known_fallbacks->runs, "runs"), i, each)
     {
         if (status == HF_OK)
             status = take_run(f, each);
     }
-    return status == HF_OK && !is_fallback ? take_fallbacks(f, &sources, err) : status;
+    return status;
 }
 
 /* ------------------------------------------------------------- evidence against the options */
@@ -335,7 +306,7 @@ static enum hf_status read_sources(struct finding *f, struct hf_storage_dir_sett
                                   settings->ended_store);
     }
     if (status == HF_OK && settings->looked && hf_cli_daemon_is_source(f->cli))
-        status = take_daemon(f, &roots, settings->is_fallback, err);
+        status = take_daemon(f, &roots, err);
     hf_roots_release(&roots);
     if (status == HF_OK && hf_ha_sources_given(f->cli) &&
         (settings->sole || settings->ended != NULL))
@@ -449,6 +420,7 @@ static enum hf_status take_settings(struct hf_cli *cli, struct hf_storage_dir_se
 
 /* Any failure ends it: metadata that was not read names files that are needed. */
 struct hf_gc_target *hf_gc_find_leftovers(struct hf_cli *cli, struct hf_storage_dir **out_dir,
+                                          struct hf_known_fallbacks **out_known,
                                           struct hf_error *err)
 {
     struct hf_storage_dir_settings settings;
@@ -470,12 +442,14 @@ struct hf_gc_target *hf_gc_find_leftovers(struct hf_cli *cli, struct hf_storage_
     hf_gc_refs_release(&f.known);
     if (status == HF_OK) {
         *out_dir = f.dir;
+        *out_known = f.known_fallbacks;
         return f.target;
     }
     if ((status == HF_TOO_LARGE || status == HF_NO_MEMORY) && err->status != status)
         hf_error_set(err, status,
                      "out of memory, or the HA metadata has more than %d files or %d clusters",
                      HF_STORAGE_DIR_NAMES_MAX, HF_STORAGE_DIR_CLUSTERS_MAX);
+    hf_known_fallbacks_free(f.known_fallbacks);
     hf_storage_dir_free(f.dir);
     hf_gc_target_free(f.target);
     err->status = status;

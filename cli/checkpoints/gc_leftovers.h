@@ -4,6 +4,7 @@
 #ifndef HF_CLI_CHECKPOINTS_GC_LEFTOVERS_H
 #define HF_CLI_CHECKPOINTS_GC_LEFTOVERS_H
 
+#include "cli/checkpoints/known_fallbacks.h"
 #include "cli/common/cli.h"
 #include "maintenance/sweep/target.h"
 #include "gc/sweep/storage_dir.h"
@@ -14,6 +15,7 @@
  * says why, and *out_dir is not set. With one source that cannot be read it
  * always fails, as a file that only this source names would look left over. */
 struct hf_gc_target *hf_gc_find_leftovers(struct hf_cli *cli, struct hf_storage_dir **out_dir,
+                                          struct hf_known_fallbacks **out_known,
                                           struct hf_error *err);
 
 /* HF_INVALID: the value of --ended-store is no store ID. */

@@ -281,23 +281,19 @@ void hf_gc_cli_plan_init(struct hf_gc_cli_plan *p, struct hf_cli *cli, struct hf
 
 void hf_gc_warn_of_fallbacks(const struct hf_gc_cli_plan *p)
 {
-    const char *cause = hf_storage_dir_unread_cause(p->plan.leftovers, true);
+    const struct hf_leftover_fallbacks *fallbacks = &p->plan.fallbacks;
     const uint64_t *count = p->plan.count;
 
-    if (cause != NULL && count[HF_GC_HA_NO_FALLBACK] > 0)
+    if (count[HF_GC_HA_NO_FALLBACK] > 0)
         hf_cli_warn("%" PRIu64
-                    " HA file(s) are kept because their cluster's checkpoint directory, where "
-                    "another daemon may have recorded their jobs, was not read: %s. Make it "
+                    " HA file(s) are kept because another daemon may have recorded their jobs in "
+                    "%s. Make it "
                     "readable here. If no other HA service uses %s, you can instead run `holdfast "
                     "gc run --ha-folder %s --holdfast --sole`",
-                    count[HF_GC_HA_NO_FALLBACK], cause, p->cli->opt.ha_folder,
+                    count[HF_GC_HA_NO_FALLBACK], fallbacks->keeping, p->cli->opt.ha_folder,
                     p->cli->opt.ha_folder);
-    cause = hf_storage_dir_unread_cause(p->plan.leftovers, false);
-    if (cause != NULL && count[HF_GC_HA_LEFT] + count[HF_GC_HA_ENDED] > 0)
-        hf_cli_warn(
-            "not checked: whether another daemon has recorded a job that needs these HA "
-            "files: %s",
-            cause);
+    if (fallbacks->not_checked[0] != '\0' && count[HF_GC_HA_LEFT] + count[HF_GC_HA_ENDED] > 0)
+        hf_cli_warn("not checked: " HF_FALLBACK_UNREAD, fallbacks->not_checked);
 }
 
 static void warn_of_leftovers(const struct hf_gc_cli_plan *p)
@@ -334,7 +330,8 @@ static void warn_of_leftovers(const struct hf_gc_cli_plan *p)
     if (count[HF_GC_HA_LACKING] > 0)
         hf_cli_warn(
             "%" PRIu64
-            " file(s) are kept because only that store had their jobs (HA_LACKING). Submit those "
+            " file(s) are kept because that store may have had a later run of their jobs "
+            "(HA_LACKING). Start those "
             "jobs, and repeat the command. To give them up, add "
             "--ended-cluster ID for a cluster that has ended. If no other HA service uses the "
             "directory, --sole gives up all of them, at the latest 30 days after a restore",
@@ -377,8 +374,12 @@ bool hf_gc_cli_plan_find(struct hf_gc_cli_plan *p, struct hf_cli *cli,
 {
     hf_gc_cli_plan_init(p, cli, NULL);
     p->scope = scope;
-    p->plan.target = scope->ha_folder != NULL ? hf_gc_find_leftovers(cli, &p->plan.leftovers, err)
-                                              : hf_gc_find(cli, scope, &p->evidence, err);
+    p->plan.target = scope->ha_folder != NULL
+                         ? hf_gc_find_leftovers(cli, &p->plan.leftovers, &p->known_fallbacks, err)
+                         : hf_gc_find(cli, scope, &p->evidence, err);
+    if (p->known_fallbacks != NULL && !hf_storage_dir_settings_of(p->plan.leftovers)->is_fallback)
+        p->plan.fallbacks = (struct hf_leftover_fallbacks){.known = &p->known_fallbacks->is,
+                                                           .uri = p->plan.target->uri};
     if (p->plan.target == NULL)
         hf_gc_evidence_release(&p->evidence);
     else if (p->evidence.roots.source_count > 0)
@@ -388,6 +389,7 @@ bool hf_gc_cli_plan_find(struct hf_gc_cli_plan *p, struct hf_cli *cli,
 
 void hf_gc_cli_plan_release(struct hf_gc_cli_plan *p)
 {
+    hf_known_fallbacks_free(p->known_fallbacks);
     hf_storage_dir_free(p->plan.leftovers);
     hf_gc_target_free(p->plan.target);
     hf_gc_evidence_release(&p->evidence);

@@ -39,6 +39,7 @@ struct hf_gc_cli_plan {
     const struct hf_gc_scope *scope;
     struct hf_gc_planning plan;
     struct hf_gc_evidence evidence;
+    struct hf_known_fallbacks *known_fallbacks;
     char warning[3 * HF_ERROR_TEXT_MAX];
     /* The command deletes a complete checkpoint, so an empty plan is a failure. */
     bool deletes_metadata;

@@ -97,7 +97,7 @@ enum hf_gc_verdict { HF_GC_KEEP, HF_GC_DELETE, HF_GC_UNCERTAIN };
     X(HA_UNPROVEN, UNCERTAIN, "the HA metadata that was read references nothing in its directory") \
     X(HA_IMPORTED, UNCERTAIN, "an import may have moved its cluster to another HA service")        \
     X(HA_OTHER_JOB, UNCERTAIN, "its directory has a job of an HA service that was not read")       \
-    X(HA_LACKING, UNCERTAIN, "only the store that is out of use had this run of its job")          \
+    X(HA_LACKING, UNCERTAIN, "the store that is out of use may have had a later run of its job")   \
     X(HA_NO_OBJECTS, UNCERTAIN, "no daemon that lists checkpoint objects was read")                \
     X(HA_NO_JOB, UNCERTAIN, "belongs to no job, but its cluster may be running")                   \
     X(HA_LEFT, DELETE, "not referenced by HA metadata")                                            \
@@ -119,7 +119,7 @@ enum hf_gc_verdict { HF_GC_KEEP, HF_GC_DELETE, HF_GC_UNCERTAIN };
       "the daemon's store may lack its job; needs --ended-cluster, or --sole after 30 days")       \
     X(HA_LATER, UNCERTAIN, "written after its cluster stopped, perhaps on another HA service")     \
     X(HA_NO_FALLBACK, UNCERTAIN,                                                                   \
-      "its cluster's checkpoint directory was not checked for other daemons")
+      "a directory where another daemon may have recorded its job was not read")
 /* clang-format on */
 
 enum hf_gc_reason {

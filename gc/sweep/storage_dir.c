@@ -53,12 +53,10 @@ struct hf_storage_dir {
     struct hf_gc_refs with_other_job;
     /* Clusters whose directory has the submission record of a store that was not read. */
     struct hf_gc_refs with_other_store;
+    /* By the last segment of the ID: clusters with such a record in a fallback, and those whose fallback was not read. */
+    struct hf_gc_refs with_fallback;
+    struct hf_gc_refs with_unread_fallback;
     struct hf_other_store other_stores[8];
-    /* For each cluster with an unread fallback, the position of its cause, counted from 1. The index is `keeps`. */
-    struct hf_newest_times unread_fallbacks[2];
-    char **causes;
-    size_t cause_count;
-    const char *unread_cause[2];
     /* With settings.ended_store, by stray_key: the time of a job's newest record of that store, and the last time at which
      * a store that was read is known to have had the job. */
     struct hf_newest_times ended_records;
@@ -115,6 +113,8 @@ struct hf_storage_dir *hf_storage_dir_new(const struct hf_storage_dir_settings *
     hf_gc_refs_init(&dir->imported, HF_STORAGE_DIR_CLUSTERS_MAX);
     hf_gc_refs_init(&dir->with_other_job, HF_STORAGE_DIR_CLUSTERS_MAX);
     hf_gc_refs_init(&dir->with_other_store, HF_STORAGE_DIR_CLUSTERS_MAX);
+    hf_gc_refs_init(&dir->with_fallback, HF_STORAGE_DIR_CLUSTERS_MAX);
+    hf_gc_refs_init(&dir->with_unread_fallback, HF_STORAGE_DIR_CLUSTERS_MAX);
     hf_gc_refs_init(&dir->known_paths, HF_STORAGE_DIR_NAMES_MAX);
     return dir;
 }
@@ -137,11 +137,8 @@ void hf_storage_dir_free(struct hf_storage_dir *dir)
     hf_gc_refs_release(&dir->imported);
     hf_gc_refs_release(&dir->with_other_job);
     hf_gc_refs_release(&dir->with_other_store);
-    hf_newest_times_release(&dir->unread_fallbacks[false]);
-    hf_newest_times_release(&dir->unread_fallbacks[true]);
-    while (dir->cause_count > 0)
-        hf_free(dir->causes[--dir->cause_count]);
-    hf_free((void *)dir->causes);
+    hf_gc_refs_release(&dir->with_fallback);
+    hf_gc_refs_release(&dir->with_unread_fallback);
     hf_newest_times_release(&dir->ended_records);
     hf_newest_times_release(&dir->known_runs);
     hf_gc_refs_release(&dir->known_paths);
@@ -354,11 +351,6 @@ static bool is_ended(const struct hf_storage_dir *dir, struct hf_bytes cluster)
     return dir->ended.size > 0 && hf_bytes_equal(dir->ended, cluster);
 }
 
-static bool is_old(const struct hf_storage_dir_settings *s, uint64_t modified_ms)
-{
-    return modified_ms <= s->now_ms && s->now_ms - modified_ms >= s->min_age_ms;
-}
-
 static bool is_named(const struct hf_storage_dir *dir, const struct place *place)
 {
     return (place->form == FORM_STATE || place->form == FORM_OBJECT) &&
@@ -376,6 +368,44 @@ static bool is_of_known_job(const struct hf_storage_dir *dir, const struct place
 {
     return place->id.size > 0 && hf_gc_refs_has(&dir->jobs, place->id) &&
            record_of(dir, place) != HF_FOREIGN_RECORD;
+}
+
+/* Flink percent-encodes the cluster ID in the path of the JARs, but not in that of the checkpoint objects. */
+static struct hf_bytes plain_id(const struct place *place, char out[HF_GC_FILES_PATH_MAX])
+{
+    struct hf_bytes cluster = place->cluster;
+    const struct hf_bytes id = take_last(&cluster);
+
+    snprintf(out, HF_GC_FILES_PATH_MAX, "%.*s", (int)id.size, (const char *)id.data);
+    if (place->form == FORM_BLOB)
+        hf_percent_decode(out, "/");
+    return HF_BYTES_OF_STRING(out);
+}
+
+static bool has_id(const struct hf_gc_refs *ids, const struct place *place)
+{
+    char id[HF_GC_FILES_PATH_MAX];
+
+    return ids->count > 0 && hf_gc_refs_has(ids, plain_id(place, id));
+}
+
+bool hf_storage_dir_job_file(const char *path, struct hf_job_file *out)
+{
+    const struct place place =
+        place_parse(&(struct hf_gc_file){HF_BYTES_OF_STRING(path), 0, false});
+    const struct hf_bytes job = place.form == FORM_OBJECT ? place.objects : place.id;
+    struct hf_bytes above = place.cluster;
+
+    if ((place.form != FORM_BLOB && place.form != FORM_OBJECT) ||
+        hf_bytes_start_with(place.name, HF_BYTES_OF_STRING(HF_SUBMISSION_RECORD_PREFIX)))
+        return false;
+    plain_id(&place, out->cluster);
+    out->above = (size_t)(take_last(&above).data - (const uint8_t *)path);
+    snprintf(out->job, sizeof out->job, "%.*s", (int)HF_GC_JOB_SIZE,
+             job.size > 0 && !place.is_of_application
+                 ? (const char *)job.data + job.size - HF_GC_JOB_SIZE
+                 : "");
+    return true;
 }
 
 static bool is_of_ended_store(const struct hf_storage_dir *dir, const struct place *place)
@@ -561,96 +591,66 @@ enum hf_status hf_storage_dir_show_time(struct hf_storage_dir *dir, const struct
                : HF_OK;
 }
 
-/* Flink percent-encodes the cluster ID in the path of the JARs, but not in that of the checkpoint objects. */
-static enum hf_status note_other_store(struct hf_storage_dir *dir, const struct place *place,
-                                       const char *fallback)
+static void list_other_store(struct hf_storage_dir *dir, const char *id, const char *cluster,
+                             const char *fallback)
 {
-    const struct hf_bytes cluster = place->cluster;
     struct hf_other_store store;
-    hf_auto_free char *plain = hf_strndup(cluster.data, cluster.size);
 
-    if (plain == NULL)
-        return HF_NO_MEMORY;
-    hf_percent_decode(plain, "/");
-    hf_submission_record_store(place->name, store.id);
+    hf_text_copy(store.id, sizeof store.id, id);
     hf_text_copy(store.fallback, sizeof store.fallback, fallback);
-    hf_text_show(plain, store.cluster, sizeof store.cluster);
+    hf_text_show(cluster, store.cluster, sizeof store.cluster);
     for (size_t i = 0; i < HF_COUNT_OF(dir->other_stores); i++) {
         if (dir->other_stores[i].id[0] == '\0')
             dir->other_stores[i] = store;
         if (strcmp(dir->other_stores[i].id, store.id) == 0)
             break;
     }
+}
+
+/* The record also keeps the checkpoint objects, whose path has the plain ID. */
+static enum hf_status note_other_store(struct hf_storage_dir *dir, const struct place *place)
+{
+    const struct hf_bytes cluster = place->cluster;
+    char store[HF_STORE_ID_DIGITS + 1];
+    hf_auto_free char *plain = hf_strndup(cluster.data, cluster.size);
+
+    if (plain == NULL)
+        return HF_NO_MEMORY;
+    hf_percent_decode(plain, "/");
+    hf_submission_record_store(place->name, store);
+    list_other_store(dir, store, plain, "");
     const enum hf_status status = hf_gc_refs_add(&dir->with_other_store, cluster);
     return status == HF_OK ? hf_gc_refs_add(&dir->with_other_store, HF_BYTES_OF_STRING(plain))
                            : status;
 }
 
 /* Also for `ended_store`, whose record remains until a cleanup of the fallback has compared its job. */
-enum hf_status hf_storage_dir_fallback(struct hf_storage_dir *dir, const struct hf_gc_file *file,
-                                       const char *uri)
+enum hf_status hf_storage_dir_fallback(struct hf_storage_dir *dir, const char *cluster,
+                                       const char *store, const char *uri)
 {
-    const struct place place = place_parse(file);
-
-    return record_of(dir, &place) == HF_FOREIGN_RECORD ? note_other_store(dir, &place, uri) : HF_OK;
+    list_other_store(dir, store, cluster, uri);
+    return hf_gc_refs_add(&dir->with_fallback, HF_BYTES_OF_STRING(cluster));
 }
 
-enum hf_status hf_storage_dir_unread_fallback(struct hf_storage_dir *dir, const char *cluster,
-                                              const char *cause, bool keeps)
+enum hf_status hf_storage_dir_unread_fallback(struct hf_storage_dir *dir, const char *cluster)
 {
-    const struct hf_bytes id = HF_BYTES_OF_STRING(cluster);
-
-    keeps = keeps && !dir->settings.sole && !is_ended(dir, id);
-    if (dir->cause_count == 0 || strcmp(dir->causes[dir->cause_count - 1], cause) != 0) {
-        char **causes = hf_grow((void *)dir->causes, dir->cause_count, sizeof *causes);
-        if (causes == NULL)
-            return HF_NO_MEMORY;
-        dir->causes = causes;
-        if ((causes[dir->cause_count] = hf_strdup(cause)) == NULL)
-            return HF_NO_MEMORY;
-        dir->cause_count++;
-    }
-    return hf_newest_times_raise(&dir->unread_fallbacks[keeps], id, dir->cause_count)
-               ? HF_OK
-               : HF_NO_MEMORY;
+    return hf_gc_refs_add(&dir->with_unread_fallback, HF_BYTES_OF_STRING(cluster));
 }
 
-/* Why a fallback that may keep the file was not read, or NULL. */
-static const char *unread_fallback_of(const struct hf_storage_dir *dir, const struct place *place,
-                                      bool keeps)
+const struct hf_storage_dir_settings *hf_storage_dir_settings_of(const struct hf_storage_dir *dir)
 {
-    char plain[HF_GC_FILES_PATH_MAX];
-
-    if (dir->cause_count == 0 || (place->form != FORM_BLOB && place->form != FORM_OBJECT))
-        return NULL;
-    snprintf(plain, sizeof plain, "%.*s", (int)place->cluster.size,
-             (const char *)place->cluster.data);
-    if (place->form == FORM_BLOB)
-        hf_percent_decode(plain, "/");
-    const uint64_t at =
-        hf_newest_times_get(&dir->unread_fallbacks[keeps], HF_BYTES_OF_STRING(plain));
-    return at != 0 ? dir->causes[at - 1] : NULL;
-}
-
-const char *hf_storage_dir_unread_cause(const struct hf_storage_dir *dir, bool keeps)
-{
-    return dir->unread_cause[keeps];
+    return &dir->settings;
 }
 
 enum hf_status hf_storage_dir_show(struct hf_storage_dir *dir, const struct hf_gc_file *file)
 {
     struct place place = place_find(dir, file);
 
-    for (size_t keeps = 0; keeps < HF_COUNT_OF(dir->unread_cause); keeps++) {
-        if (dir->unread_cause[keeps] == NULL && is_old(&dir->settings, file->modified_ms) &&
-            !is_named(dir, &place) && !is_of_known_job(dir, &place))
-            dir->unread_cause[keeps] = unread_fallback_of(dir, &place, keeps);
-    }
     if (place.form == FORM_RESULT)
         return hf_job_results_note(&dir->results, place.deployment, file->modified_ms);
     const enum hf_submission_record record = record_of(dir, &place);
     if (record == HF_FOREIGN_RECORD && !is_of_ended_store(dir, &place))
-        return note_other_store(dir, &place, "");
+        return note_other_store(dir, &place);
     if (record != HF_NO_RECORD && dir->settings.ended_store != NULL && place.id.size > 0 &&
         !place.is_of_application)
         return job_time_raise(
@@ -774,6 +774,19 @@ bool hf_storage_dir_is_covered(const struct hf_storage_dir *dir, const struct hf
     return cluster_certainty(dir, place_parse(file).cluster) == HF_GC_HA_LEFT;
 }
 
+static bool is_old(const struct hf_storage_dir_settings *s, uint64_t modified_ms)
+{
+    return modified_ms <= s->now_ms && s->now_ms - modified_ms >= s->min_age_ms;
+}
+
+bool hf_storage_dir_is_spare(const struct hf_storage_dir *dir, const struct hf_gc_file *file)
+{
+    const struct place place = place_parse(file);
+
+    return is_old(&dir->settings, file->modified_ms) && !is_named(dir, &place) &&
+           !is_of_known_job(dir, &place);
+}
+
 bool hf_storage_dir_is_old_graph(const struct hf_storage_dir *dir, const struct hf_gc_file *file)
 {
     struct hf_bytes name = place_parse(file).name;
@@ -886,7 +899,8 @@ enum hf_gc_reason hf_storage_dir_judge(const struct hf_storage_dir *dir,
     if (hf_gc_reason_verdict(sure) != HF_GC_DELETE)
         return sure;
     if ((place.form == FORM_BLOB || place.form == FORM_OBJECT || sure == HF_GC_HA_ENDED) &&
-        hf_gc_refs_has(&dir->with_other_store, place.cluster) &&
+        (hf_gc_refs_has(&dir->with_other_store, place.cluster) ||
+         has_id(&dir->with_fallback, &place)) &&
         !(s->sole && HF_MUTANT(sole_overrides_records)))
         return HF_GC_HA_OTHER_JOB;
     if (is_kept_for_lacking_job(dir, &place, file->modified_ms))
@@ -897,12 +911,13 @@ enum hf_gc_reason hf_storage_dir_judge(const struct hf_storage_dir *dir,
         return HF_GC_HA_GAP;
     if (!is_old(s, hf_store_gaps_age_start(&s->gaps, file->modified_ms, s->now_ms)))
         return HF_GC_HA_YOUNG;
+    if ((place.form == FORM_OBJECT || (place.form == FORM_BLOB && place.id.size > 0)) && !s->sole &&
+        sure != HF_GC_HA_ENDED && has_id(&dir->with_unread_fallback, &place))
+        return HF_GC_HA_NO_FALLBACK;
     if (!is_own_fallback && may_be_of_later_service(dir, &place, file->modified_ms))
         return HF_GC_HA_LATER;
     /* Blobs of no job cannot be told apart by job ids: the cluster may still serve them. */
     if (place.form == FORM_BLOB && place.id.size == 0 && sure != HF_GC_HA_ENDED)
         return HF_GC_HA_NO_JOB;
-    if (unread_fallback_of(dir, &place, true) != NULL)
-        return HF_GC_HA_NO_FALLBACK;
     return is_superseded && sure == HF_GC_HA_LEFT ? HF_GC_HA_SUPERSEDED : sure;
 }

@@ -30,6 +30,7 @@
 
 #include "base/error.h"
 #include "gc/formats/submission_record.h"
+#include "gc/paths.h"
 #include "gc/store_gaps.h"
 #include "gc/sweep/plan.h"
 
@@ -142,18 +143,24 @@ HF_MUST_USE enum hf_status hf_storage_dir_show_time(struct hf_storage_dir *dir,
 HF_MUST_USE enum hf_status hf_storage_dir_show(struct hf_storage_dir *dir,
                                                const struct hf_gc_file *file);
 
-/* Reports a file below the HF_FALLBACK_RECORDS at `uri`, which belongs to a cluster of this folder. */
-HF_MUST_USE enum hf_status hf_storage_dir_fallback(struct hf_storage_dir *dir,
-                                                   const struct hf_gc_file *file, const char *uri);
-
-/* Reports, before any file is shown, that a directory with such files of this cluster was not read. With `keeps`, the
- * cluster's JARs and checkpoint objects are deleted only with `sole` or `ended`. */
+/* A JAR or a checkpoint object. */
+struct hf_job_file {
+    /* The last segment of the cluster's ID, and the size of the path before that segment. */
+    char cluster[HF_GC_FILES_PATH_MAX];
+    size_t above;
+    char job[HF_GC_JOB_SIZE + 1]; /* "": any job of the cluster may use it */
+};
+/* False: the path is that of another kind of file. */
+bool hf_storage_dir_job_file(const char *path, struct hf_job_file *out);
+/* Whether the file is too old to be of a submission in progress, and the metadata has neither the file nor its job. */
+bool hf_storage_dir_is_spare(const struct hf_storage_dir *dir, const struct hf_gc_file *file);
+/* Reports a record of another store in the HF_FALLBACK_RECORDS at `uri`. `cluster` is as in hf_job_file. */
+HF_MUST_USE enum hf_status hf_storage_dir_fallback(struct hf_storage_dir *dir, const char *cluster,
+                                                   const char *store, const char *uri);
+/* Reports that a directory which may have the only such record was not read. */
 HF_MUST_USE enum hf_status hf_storage_dir_unread_fallback(struct hf_storage_dir *dir,
-                                                          const char *cluster, const char *cause,
-                                                          bool keeps);
-/* The cause for the first of those clusters that has an old JAR or checkpoint object which no metadata needs, and whose
- * files are kept for it or not. NULL: none. */
-const char *hf_storage_dir_unread_cause(const struct hf_storage_dir *dir, bool keeps);
+                                                          const char *cluster);
+const struct hf_storage_dir_settings *hf_storage_dir_settings_of(const struct hf_storage_dir *dir);
 
 /* Whether the file is a handle that no metadata references. False with `sole`. */
 bool hf_storage_dir_is_stray_handle(const struct hf_storage_dir *dir,

@@ -8,6 +8,7 @@
 #include "maintenance/executor/batch.h"
 #include "maintenance/executor/missed_claims.h"
 #include "maintenance/executor/nested_directories.h"
+#include "maintenance/executor/purge_fallbacks.h"
 #include "maintenance/executor/retirement_note.h"
 #include "maintenance/executor/trash_directories.h"
 #include "maintenance/storage/concurrent.h"
@@ -707,6 +708,7 @@ static enum hf_status check_not_needed(void *arg, const struct hf_gc_plan_entry 
     const char *root = head->roots[entry->root];
     char path[HF_GC_FILES_PATH_MAX];
     char trash[HF_GC_FILES_PATH_MAX];
+    char recorded[HF_ERROR_TEXT_MAX] = "";
     struct hf_need need = {.kind = HF_NOT_NEEDED};
     struct hf_gc_entry found;
 
@@ -725,7 +727,9 @@ static enum hf_status check_not_needed(void *arg, const struct hf_gc_plan_entry 
     struct hf_recheck *recheck = is_shared && !p->is_shared_too_large ? &p->shared : &c->own;
     const struct hf_stored_waiting *waiting =
         status == HF_OK && need.kind == HF_NOT_NEEDED ? awaiting_job(c, recheck, entry) : NULL;
-    if (status != HF_OK || (need.root == NULL && waiting == NULL) ||
+    if (status == HF_OK && need.root == NULL)
+        status = hf_purge_check_fallbacks(p->purge, c->walk->run.id, path, recorded, c->walk->err);
+    if (status != HF_OK || (need.root == NULL && waiting == NULL && recorded[0] == '\0') ||
         (need.kind == HF_NEED_UNKNOWN && HF_MUTANT(purge_ignores_unreadable_roots)))
         return status;
     status =
@@ -737,7 +741,9 @@ static enum hf_status check_not_needed(void *arg, const struct hf_gc_plan_entry 
         snprintf(held->id, sizeof held->id, "%s", c->walk->run.id);
         snprintf(held->path, sizeof held->path, "%.*s", (int)sizeof held->path - 1, path);
         const size_t used = strlen(hf_need_text(&need, held->why, sizeof held->why));
-        if (waiting != NULL)
+        if (recorded[0] != '\0')
+            snprintf(held->why, sizeof held->why, "%s", recorded);
+        else if (waiting != NULL)
             snprintf(held->why, sizeof held->why,
                      "%.300s, or run `holdfast gc purge` with --unclaimed if no such job uses this "
                      "snapshot",

@@ -5,6 +5,7 @@
 
 #include "maintenance/executor/plan_file.h"
 #include "maintenance/executor/recheck.h"
+#include "maintenance/roots/fallbacks.h"
 #include "maintenance/executor/undo_verdict.h"
 
 /* One plan, as its first line and the marks beside it tell. */
@@ -122,6 +123,9 @@ struct hf_gc_purge {
     const char *uri;
     /* The user states that no unlisted job waits to start from a snapshot in the trash. */
     bool is_unclaimed;
+    /* Called for a JAR or a checkpoint object in the trash. NULL: no daemon is named. */
+    enum hf_status (*get_fallbacks)(void *arg, struct hf_fallbacks **out, struct hf_error *err);
+    void *fallbacks_arg;
     /* A metadata store that the user declares lost or out of use, or NULL. */
     const char *ended_store;
     /* Out: a plan that is due belongs to a deletion in that store. */

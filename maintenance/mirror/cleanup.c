@@ -251,6 +251,13 @@ static void note_omission(struct cleaning *c, const struct hf_mirror_search *sea
                      hf_stored_roots_extent(search->stored)->left_out);
 }
 
+static void note_waiting_job(struct cleaning *c, const struct hf_mirror_search *search)
+{
+    const struct hf_stored_waiting waiting = hf_stored_roots_waiting(search->stored, UINT64_MAX);
+
+    hf_text_copy(c->work->awaited, sizeof c->work->awaited, waiting.text);
+}
+
 static void note_lapse(struct cleaning *c, const struct hf_mirror_search *search,
                        const bool *is_expired)
 {
@@ -291,6 +298,8 @@ static uint64_t spare_restored(struct cleaning *c, const struct hf_mirror_retent
     sparing.retention.count += SUBMISSION_MARGIN;
     if (has_visible(s, is_expired) && !HF_MUTANT(mirror_ignores_submissions))
         hf_stored_roots_each_submission(search->stored, spare_for_submission, &sparing);
+    if (status == HF_OK && c->work->postponed_until_ms != 0)
+        note_waiting_job(c, search);
     if (has_visible(s, is_expired)) {
         note_omission(c, search);
         note_lapse(c, search, is_expired);

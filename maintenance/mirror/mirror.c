@@ -832,8 +832,10 @@ static void log_postponement(const struct run *r)
     if (!r->mirror->options.is_daemon || until_ms <= r->mirror->logged_until_ms)
         return;
     r->mirror->logged_until_ms = until_ms;
-    hf_log_warn("mirror.postponed", "until=%s",
-                hf_date_text(until_ms, HF_DATE_RFC3339, until, sizeof until));
+    hf_log_warn(
+        "mirror.postponed", "until=%s cause=%s",
+        hf_date_text(until_ms, HF_DATE_RFC3339, until, sizeof until),
+        hf_log_quote(hf_text_or(r->state->work.awaited, "the metadata store may lack a job")).text);
 }
 
 static enum hf_status run_begin(struct run *r, struct hf_error *err)

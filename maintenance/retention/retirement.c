@@ -17,7 +17,7 @@
 #include "maintenance/roots/borrower_notes.h"
 #include "maintenance/roots/checkpoint_object.h"
 #include "maintenance/roots/distant_loans.h"
-#include "maintenance/roots/fallback_place.h"
+#include "maintenance/roots/fallbacks.h"
 #include "maintenance/roots/locations.h"
 #include "maintenance/storage/mounts.h"
 
@@ -579,6 +579,20 @@ struct record_listing {
     char why[HF_ERROR_TEXT_MAX];
 };
 
+static void explain_other_store(const struct hf_retirement *r, const char *store,
+                                const char *directory, char out[HF_ERROR_TEXT_MAX])
+{
+    char home[141];
+    char id[65];
+
+    snprintf(out, HF_ERROR_TEXT_MAX,
+             "the metadata store %.32s has the job too. If that store is lost or out of use, undo "
+             "this deletion, run `holdfast gc run --ha-folder %s --holdfast --ended-store %.32s "
+             "--ended-cluster %s`, and repeat the deletion with --unclaimed",
+             store, hf_shell_word(directory, home, sizeof home) ? home : "DIR", store,
+             hf_shell_word(hf_location_name(r->cluster), id, sizeof id) ? id : "ID");
+}
+
 static enum hf_status on_blob(void *arg, const struct hf_gc_entry *entry)
 {
     struct record_listing *l = arg;
@@ -586,99 +600,83 @@ static enum hf_status on_blob(void *arg, const struct hf_gc_entry *entry)
     const struct hf_bytes name = HF_BYTES_OF_STRING(hf_location_name(entry->path));
     char job[HF_GC_JOB_SIZE + 1];
     char store[HF_STORE_ID_DIGITS + 1];
-    char home[151];
 
     if (hf_submission_record_of(name, &r->stores) != HF_FOREIGN_RECORD)
         return HF_OK;
     snprintf(job, sizeof job, "%s", strncmp(entry->path, "job_", 4) == 0 ? entry->path + 4 : "");
-    if (!hf_shell_word(l->home, home, sizeof home))
-        snprintf(home, sizeof home, "DIR");
     hf_submission_record_store(name, store);
-    snprintf(l->why, sizeof l->why,
-             "the metadata store %s has the job too. If that store is lost or out of use, undo "
-             "this deletion, run `holdfast gc run --ha-folder %s --holdfast --ended-store %s`, and "
-             "repeat the deletion with --unclaimed",
-             store, home, store);
+    explain_other_store(r, store, l->home, l->why);
     keep_job(r, job, l->why);
     return HF_OK;
-}
-
-/* `cluster` is the cluster's directory in l->home. HF_OK also if it is missing. */
-static enum hf_status list_records(struct record_listing *l, const char *cluster,
-                                   struct hf_error *err)
-{
-    char uri[HF_GC_FILES_PATH_MAX];
-    char path[HF_GC_FILES_PATH_MAX];
-    struct hf_gc_files *files;
-
-    enum hf_status status = hf_gc_path_in(uri, err, cluster, "blob");
-    if (status == HF_OK)
-        status = hf_files_by_uri_find(l->retirement->storages, uri, &files, path, err);
-    if (status == HF_OK)
-        status = files->ops->list(files, path, true, on_blob, l, err);
-    return status == HF_NOT_FOUND ? HF_OK : status;
-}
-
-/* Lists the fallback in `parent`, unless `listed` has it. Returns why it was not read, or "". */
-static const char *list_fallback(struct record_listing *l, const char *parent, const char *name,
-                                 json_t *listed)
-{
-    char home[HF_GC_FILES_PATH_MAX];
-    char cluster[HF_GC_FILES_PATH_MAX];
-    struct record_listing there = {.retirement = l->retirement, .home = home};
-    struct hf_error why = {0};
-
-    if (parent[0] == '\0' || json_object_get(listed, parent) != NULL ||
-        HF_MUTANT(retirement_ignores_fallbacks))
-        return hf_json_text(listed, parent);
-    const bool is_read = hf_gc_path(home, &why, "%.*s/" HF_FALLBACK_RECORDS,
-                                    (int)hf_path_size(parent, 0), parent) == HF_OK &&
-                         hf_gc_path_in(cluster, &why, home, name) == HF_OK &&
-                         list_records(&there, cluster, &why) == HF_OK;
-    if (there.why[0] != '\0')
-        memcpy(l->why, there.why, sizeof l->why);
-    if (!is_read)
-        hf_error_wrap(&why, HF_UNAVAILABLE, "whether another daemon has recorded the job in %.200s",
-                      parent);
-    json_object_set_new_nocheck(listed, parent, json_string_nocheck(is_read ? "" : why.text));
-    return hf_json_text(listed, parent);
 }
 
 /* A job of another store may use the JARs of any application in the cluster's directory. */
 static void keep_foreign_jobs(struct record_listing *l, const char *cluster)
 {
-    struct hf_retirement *r = l->retirement;
-    json_auto_t *listed = json_object();
-    char parent[HF_GC_FILES_PATH_MAX];
-    char text[HF_ERROR_TEXT_MAX];
+    char uri[HF_GC_FILES_PATH_MAX];
+    char path[HF_GC_FILES_PATH_MAX];
+    struct hf_gc_files *files;
     struct hf_error why = {0};
-    const char *key;
+    const char *job;
     json_t *value;
+
+    enum hf_status status = hf_gc_path_in(uri, &why, cluster, "blob");
+    if (status == HF_OK)
+        status = hf_files_by_uri_find(l->retirement->storages, uri, &files, path, &why);
+    if (status == HF_OK)
+        status = files->ops->list(files, path, true, on_blob, l, &why);
+    if (status == HF_OK || status == HF_NOT_FOUND)
+        return;
+    snprintf(l->why, sizeof l->why, "not checked: whether another daemon has the job: %.400s",
+             why.text);
+    json_object_foreach(l->retirement->jobs, job, value) keep_job(l->retirement, job, l->why);
+}
+
+static void check_fallback(struct hf_retirement *r, struct hf_fallbacks *fallbacks,
+                           struct hf_file_set *set)
+{
+    const bool is_of_job = json_object_get(r->jobs, set->job) != NULL;
+    struct hf_fallback_finding found;
+    char why[HF_ERROR_TEXT_MAX];
+
+    hf_fallbacks_find(fallbacks, r->storage_dir, hf_location_name(r->cluster),
+                      is_of_job ? set->job : "", &found);
+    if (found.store[0] != '\0') {
+        explain_other_store(r, found.store, found.uri, why);
+    } else if (found.keeps && !r->is_unclaimed) {
+        snprintf(why, sizeof why,
+                 "not checked: " HF_FALLBACK_UNREAD
+                 ". Make it readable here, or add --unclaimed if no other daemon has the job",
+                 found.unread);
+    } else {
+        if (found.unread[0] != '\0' && r->not_checked[0] == '\0')
+            snprintf(r->not_checked, sizeof r->not_checked, HF_FALLBACK_UNREAD, found.unread);
+        return;
+    }
+    hf_file_set_keep(set, found.store[0] != '\0' ? HF_CONFLICT : HF_UNAVAILABLE, "%s", why);
+    keep_job(r, set->job, why);
+}
+
+/* For the sets of HA files, which begin at `first`. */
+static void check_fallbacks(struct hf_retirement *r, struct hf_file_sets *sets, size_t first)
+{
+    struct hf_fallbacks fallbacks = {.storages = r->storages, .stores = r->stores};
+    json_auto_t *cluster = json_pack("{s:s, s:s}", "cluster", hf_location_name(r->cluster),
+                                     "checkpoint_dir", r->checkpoint_dir);
+    const json_t *run;
     size_t i;
 
-    if (list_records(l, cluster, &why) != HF_OK) {
-        snprintf(l->why, sizeof l->why, "not checked: whether another daemon has the job: %.400s",
-                 why.text);
-        json_object_foreach(r->jobs, key, value) keep_job(r, key, l->why);
-    }
-    json_object_foreach(r->directories, key, value)
+    hf_fallbacks_add_cluster(&fallbacks, cluster);
+    json_array_foreach(r->runs, i, run)
     {
-        hf_location_parent(key, parent);
-        const char *failure = list_fallback(l, is_job_id(hf_location_name(key)) ? parent : key,
-                                            hf_location_name(cluster), listed);
-        snprintf(text, sizeof text, "not checked: %.480s", failure);
-        if (failure[0] != '\0')
-            keep_job(r, hf_json_text(value, "job"), text);
+        if (is_own_run(r, run))
+            hf_fallbacks_add_run(&fallbacks, run);
     }
-    json_array_foreach(r->runs, i, value)
-    {
-        hf_fallback_parent(is_own_run(r, value) ? hf_json_text(value, "restored_from") : "",
-                           parent);
-        const char *failure = list_fallback(l, parent, hf_location_name(cluster), listed);
-        if (r->not_checked[0] == '\0' &&
-            json_object_get(r->held, hf_json_text(value, "job_id")) != NULL)
-            hf_text_copy(r->not_checked, sizeof r->not_checked, failure);
+    for (i = first; i < sets->count && !HF_MUTANT(retirement_ignores_fallbacks); i++) {
+        if (sets->at[i]->count > 0)
+            check_fallback(r, &fallbacks, sets->at[i]);
     }
+    hf_fallbacks_release(&fallbacks);
 }
 
 static void plan_ha(struct hf_retirement *r, struct hf_file_sets *sets)
@@ -694,6 +692,7 @@ static void plan_ha(struct hf_retirement *r, struct hf_file_sets *sets)
         !check_cluster_directory(r, ha.cluster, ha.home, sets))
         return;
     struct record_listing records = {.retirement = r, .home = jars.home};
+    const size_t first_set = sets->count;
     keep_foreign_jobs(&records, jars.cluster);
     json_object_foreach(r->jobs, key, value)
     {
@@ -711,6 +710,7 @@ static void plan_ha(struct hf_retirement *r, struct hf_file_sets *sets)
         if (sets->count > first && records.why[0] != '\0')
             hf_file_set_keep(sets->at[first], HF_CONFLICT, "%s", records.why);
     }
+    check_fallbacks(r, sets, first_set);
 }
 
 /* ---------------------------------------------------------------------------- checkpoints */
@@ -836,38 +836,6 @@ static void check_absent(const json_t *entry, struct hf_file_set *set)
                          "storage is mounted or configured here");
 }
 
-static bool has_planned_files(const struct hf_file_sets *sets, const char *job)
-{
-    for (size_t i = 0; i < sets->count; i++) {
-        if (sets->at[i]->count > 0 && strcmp(sets->at[i]->job, job) == 0 &&
-            strcmp(sets->at[i]->kind, "checkpoints") != 0)
-            return true;
-    }
-    return false;
-}
-
-/* A fallback record in the checkpoint directory may show that a copy of the job needs its HA files. */
-static void check_mounted(struct hf_retirement *r, const json_t *entry,
-                          const struct hf_file_sets *sets, struct hf_file_set *set)
-{
-    const char *local = hf_uri_local_path(set->uri);
-
-    if (local == NULL || set->why.status != HF_OK || !has_planned_files(sets, set->job) ||
-        hf_mount_of_directory(local) >= HF_MOUNT_IN_USE)
-        return;
-    if (!r->is_unclaimed && (json_array_size(json_object_get(entry, "recorded")) > 0 ||
-                             !hf_mount_seems_unused(local, r->storage_dir)))
-        hf_file_set_keep(set, HF_UNAVAILABLE,
-                         "the checkpoint directory is missing or empty, and another daemon may "
-                         "have recorded the job there. Mount it, or add --unclaimed if no other "
-                         "daemon has the job");
-    else if (r->not_checked[0] == '\0')
-        snprintf(r->not_checked, sizeof r->not_checked,
-                 "whether another daemon has recorded the job beside %.300s, which may not be "
-                 "mounted here",
-                 local);
-}
-
 static enum hf_status take_survey(struct surveying *s, const struct hf_survey *survey,
                                   struct hf_file_sets *sets, json_t *found, struct hf_error *err)
 {
@@ -973,8 +941,6 @@ static enum hf_status plan_checkpoints(struct hf_retirement *r, const char *home
             hf_file_set_keep(set, HF_UNAVAILABLE, "%s", why.text);
         else if (set != NULL)
             check_absent(entry, set);
-        if (set != NULL)
-            check_mounted(r, entry, sets, set);
         if (set != NULL && set->why.status == HF_UNAVAILABLE)
             keep_job(r, set->job, "the job's checkpoint directory could not be read");
     }

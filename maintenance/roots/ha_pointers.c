@@ -3,15 +3,29 @@
 #include "base/text.h"
 #include "maintenance/inventory/tree/names.h"
 #include "maintenance/roots/root_reader.h"
+#include "maintenance/storage/mounts.h"
 
 #include <string.h>
-#include <unistd.h>
+#include <sys/stat.h>
 
 static bool is_local_without_job(const char *spelled)
 {
     size_t at = strlen(spelled);
 
     return spelled[0] == '/' && !hf_gc_path_job(HF_BYTES_OF_STRING(spelled), &at);
+}
+
+/* The names of Flink's savepoints and of restore points have random digits, and a checkpoint has its job's ID above it. */
+static bool is_identified(const char *snapshot)
+{
+    const char *name = hf_location_name(snapshot);
+    char parent[HF_GC_FILES_PATH_MAX];
+
+    hf_location_parent(snapshot, parent);
+    const struct hf_bytes above = HF_BYTES_OF_STRING(hf_location_name(parent));
+    return snapshot[0] != '/' || hf_name_is_savepoint(HF_BYTES_OF_STRING(name)) ||
+           (strncmp(name, "point-", 6) == 0 && hf_name_is_series(above)) ||
+           (hf_root_is_checkpoint_name(name) && hf_gc_job_is_valid(above));
 }
 
 /* A restore path can be a symbolic link, whose name shows neither the job nor the checkpoint. */
@@ -21,7 +35,9 @@ static void spell_snapshot(const char *pointer, char out[HF_GC_FILES_PATH_MAX])
 
     if (pointer[0] == '\0' || !hf_location_spell(HF_BYTES_OF_STRING(pointer), out))
         return;
-    if (is_local_without_job(out) && hf_location_init(&location, out)) {
+    if (strcmp(hf_location_name(out), "_metadata") == 0)
+        hf_location_parent(out, out);
+    if ((is_local_without_job(out) || !is_identified(out)) && hf_location_init(&location, out)) {
         hf_text_copy(out, HF_GC_FILES_PATH_MAX, location.resolved);
         hf_location_release(&location);
     }
@@ -29,18 +45,23 @@ static void spell_snapshot(const char *pointer, char out[HF_GC_FILES_PATH_MAX])
         hf_location_parent(out, out);
 }
 
-/* A link or a mount that only the job's host has can give any snapshot this name. The names of Flink's savepoints and
- * of restore points have random digits, so they identify a snapshot on any path. */
+/* A link or a mount on the job's host can give any snapshot another name. What this host has at that path may be an alias or
+ * another snapshot, so it proves nothing. */
 bool hf_ha_pointer_is_unknown(const char *snapshot)
 {
-    const char *name = hf_location_name(snapshot);
-    char metadata[HF_GC_FILES_PATH_MAX];
+    return !is_identified(snapshot);
+}
 
-    if (!is_local_without_job(snapshot) || hf_name_is_savepoint(HF_BYTES_OF_STRING(name)) ||
-        (strncmp(name, "point-", 6) == 0 && strstr(snapshot, "/mirror-") != NULL))
+bool hf_ha_pointer_is_plain_checkpoint(const char *snapshot)
+{
+    char path[HF_GC_FILES_PATH_MAX];
+    struct stat st;
+
+    if (hf_gc_path_in(path, NULL, snapshot, "_metadata") != HF_OK || lstat(path, &st) != 0 ||
+        !S_ISREG(st.st_mode) || hf_is_mount_point(snapshot))
         return false;
-    return hf_gc_path_in(metadata, NULL, snapshot, "_metadata") != HF_OK ||
-           access(metadata, F_OK) != 0;
+    hf_location_parent(snapshot, path);
+    return !hf_is_mount_point(path);
 }
 
 /* A fallback record is inside a job's directory if its daemon sees that directory under another name, as on a mount. */

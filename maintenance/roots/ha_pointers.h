@@ -8,7 +8,9 @@
 /* Writes the snapshot's directory, or "" for an empty pointer. */
 void hf_ha_pointer_snapshot(const struct hf_ha_path *ha, const char *pointer,
                             char out[HF_GC_FILES_PATH_MAX]);
-/* Whether that result identifies no snapshot on this host. */
+/* Whether that result is a local path whose name identifies no snapshot. */
 bool hf_ha_pointer_is_unknown(const char *snapshot);
+/* Whether such a chk-N exists here, and neither a mount nor a link has put it there. */
+bool hf_ha_pointer_is_plain_checkpoint(const char *snapshot);
 
 #endif

@@ -380,10 +380,9 @@ static const char *start_of(const struct hf_ha_path *ha, const char *snapshot)
 {
     if (!hf_ha_pointer_is_unknown(snapshot))
         return snapshot;
-    return ha->kind != HF_HA_PATH_JOB_GRAPH &&
-                   hf_root_is_checkpoint_name(hf_location_name(snapshot))
-               ? ""
-               : NULL;
+    if (ha->kind == HF_HA_PATH_JOB_GRAPH || !hf_root_is_checkpoint_name(hf_location_name(snapshot)))
+        return NULL;
+    return hf_ha_pointer_is_plain_checkpoint(snapshot) ? snapshot : "";
 }
 
 static enum hf_status read_file(struct hf_stored_roots *stored, const char *uri,

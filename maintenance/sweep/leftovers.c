@@ -2,9 +2,11 @@
 
 #include "base/memory.h"
 #include "base/mutant.h"
+#include "base/text.h"
 #include "gc/formats/ha_files.h"
 #include "gc/formats/submission_record.h"
 #include "gc/paths.h"
+#include "maintenance/roots/locations.h"
 #include "maintenance/roots/submission_content.h"
 #include "maintenance/storage/concurrent.h"
 #include "maintenance/storage/file_source.h"
@@ -27,6 +29,8 @@ struct scan {
     struct handles stray_graphs;
     struct handles own_records;
     struct handles ended_records;
+    /* The set of the clusters with spare JARs or checkpoint objects, by hf_job_file.cluster. */
+    json_t *spare;
 };
 
 struct judgement {
@@ -70,9 +74,14 @@ static enum hf_status on_shown(void *arg, const struct hf_gc_entry *entry)
 {
     struct scan *s = arg;
     struct hf_gc_file file = file_of(entry);
+    struct hf_job_file of;
 
     if (is_own(entry))
         return HF_OK;
+    if (entry->kind == HF_GC_FILE && hf_storage_dir_is_spare(s->dir, &file) &&
+        hf_storage_dir_job_file(entry->path, &of) &&
+        json_object_set_new_nocheck(s->spare, of.cluster, json_true()) != 0)
+        return HF_NO_MEMORY;
     enum hf_status status = hf_storage_dir_show_time(s->dir, &file);
     const enum hf_submission_record record = hf_storage_dir_compared_record(s->dir, &file);
     if (status == HF_OK && record != HF_NO_RECORD)
@@ -213,14 +222,50 @@ static enum hf_status scan_encoded(struct scan *s, struct hf_error *err)
                                                      : hf_error_set(err, status, "%s", why.text);
 }
 
-enum hf_status hf_leftovers_scan(struct hf_storage_dir *dir, struct hf_gc_files *files,
-                                 const char *root, struct hf_error *err)
+static enum hf_status read_fallback(struct hf_storage_dir *dir, struct hf_leftover_fallbacks *f,
+                                    const char *cluster)
 {
-    struct scan s = {.dir = dir, .files = files, .root = root};
+    const struct hf_storage_dir_settings *settings = hf_storage_dir_settings_of(dir);
+    const bool is_declared =
+        settings->sole ||
+        (settings->ended != NULL && strcmp(hf_location_name(settings->ended), cluster) == 0);
+    struct hf_fallback_finding found;
+
+    hf_fallbacks_find(f->known, f->uri, cluster, "", &found);
+    if (found.store[0] != '\0')
+        return hf_storage_dir_fallback(dir, cluster, found.store, found.uri);
+    char *cause = found.keeps && !is_declared ? f->keeping : f->not_checked;
+    if (cause[0] == '\0')
+        hf_text_copy(cause, HF_ERROR_TEXT_MAX, found.unread);
+    return found.keeps ? hf_storage_dir_unread_fallback(dir, cluster) : HF_OK;
+}
+
+static enum hf_status read_fallbacks(const struct scan *s, struct hf_leftover_fallbacks *f)
+{
+    enum hf_status status = HF_OK;
+    const char *cluster;
+    json_t *value;
+
+    json_object_foreach(s->spare, cluster, value)
+    {
+        if (status == HF_OK && !HF_MUTANT(leftovers_ignore_fallbacks))
+            status = read_fallback(s->dir, f, cluster);
+    }
+    return status;
+}
+
+enum hf_status hf_leftovers_scan(struct hf_storage_dir *dir, struct hf_gc_files *files,
+                                 const char *root, struct hf_leftover_fallbacks *fallbacks,
+                                 struct hf_error *err)
+{
+    json_auto_t *spare = json_object();
+    struct scan s = {.dir = dir, .files = files, .root = root, .spare = spare};
 
     enum hf_status status = files->ops->list(files, root, true, on_shown, &s, err);
     if (status == HF_OK)
         status = scan_encoded(&s, err);
+    if (status == HF_OK && fallbacks->known != NULL)
+        status = read_fallbacks(&s, fallbacks);
     if (status == HF_OK)
         status = hf_concurrent_each(s.referenced.count, check_referenced, &s, err);
     for (size_t i = 0; status == HF_OK && i < s.referenced.count; i++) {

@@ -68,7 +68,7 @@ static enum hf_status make_leftovers(struct hf_gc_planning *p, struct hf_error *
 
     enum hf_status status = hf_storage_dir_check(p->leftovers, err);
     if (status == HF_OK)
-        status = hf_leftovers_scan(p->leftovers, files, root, err);
+        status = hf_leftovers_scan(p->leftovers, files, root, &p->fallbacks, err);
     if (status == HF_OK && p->marked != NULL)
         p->marked(p->arg);
     return status == HF_OK ? hf_leftovers_judge(p->leftovers, files, root, on_judged, p, err)

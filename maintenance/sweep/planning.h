@@ -5,6 +5,7 @@
 #ifndef HF_MAINTENANCE_SWEEP_PLANNING_H
 #define HF_MAINTENANCE_SWEEP_PLANNING_H
 
+#include "maintenance/sweep/leftovers.h"
 #include "maintenance/sweep/target.h"
 #include "gc/sweep/storage_dir.h"
 
@@ -19,6 +20,7 @@ struct hf_gc_planning {
      * judges the files then, and has been told what HA metadata holds. The trash is within
      * the folder. */
     struct hf_storage_dir *leftovers;
+    struct hf_leftover_fallbacks fallbacks;
     /* Callbacks; each may be NULL. `marked` is called once the checkpoints were read.
      * `judged` gets each file that counts; an answer other than HF_OK ends the plan with
      * that status. */

@@ -363,6 +363,20 @@ class FallbackRecords(WithRecorder):
             self.prune()
             self.assert_deleted(used + "/_metadata") if "cccccc" in name else self.assert_intact(used)
 
+    def test_a_restore_path_whose_name_identifies_no_snapshot_may_be_any_earlier_one(self):
+        """This host has another snapshot or an alias at that path, or the path has a job ID that is not the snapshot's."""
+        for name, is_visible in (("restore", True), ("restore/chk-2", True), (f"{JOB_C}/latest", False), (f"{JOB_C}/latest", True), (f"{JOB_C}/x/chk-2", False),
+                                 ("mirror-x/point-1", False)):
+            self.sandbox.reset({})
+            used, _ = self.savepoints()
+            path = f"{self.sandbox.work}/pod/{name}"
+            if is_visible:
+                shutil.copytree(used, path)
+            self.record("blue", JOB_A, path)
+            self.clock.advance(wall=400 * DAY)
+            self.prune()
+            self.assert_intact(used)
+
     def test_a_job_whose_restore_path_gets_no_fallback_has_one_in_its_checkpoint_directory(self):
         for cause, is_used, is_listed in itertools.product(("hdfs", "empty mount point"), (False, True), (False, True)):
             self.begin(cause)

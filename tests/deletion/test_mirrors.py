@@ -660,7 +660,9 @@ class JobsFromMirrors(MirrorScenario):
                     self.storage.snapshot()
                 self.clock.advance(wall=HOUR)
                 self.checkpoint(self.job, number)
-                self.assertEqual(self.holdfast(*line).code, code if number > 1 else 0)
+                result = self.holdfast(*line)
+                self.assertEqual(result.code, code if number > 1 else 0)
+            self.assertIn("standby", result.output)
             self.assertEqual(self.numbers_outside(), [1, 6])
             if not starts:
                 self.clock.advance(wall=7 * DAY)

@@ -246,6 +246,7 @@ class RetirementPurges(WithFiles):
         self.prepare("gc", "run", "--ha-folder", self.storage.ha_directory, "--holdfast", "--sole")
         self.assert_deleted(self.own_jar)
         self.use_store("restored")
-        self.use_store("store")
-        self.assertEqual(self.codes("--holdfast", "--older-than", "0s")[1], 8, self.explain(""))
-        self.assertIn(os.path.basename(self.own_jar), map(os.path.basename, self.in_trash()))
+        for store in "store", "new":  # with the second, only the search finds the record
+            self.use_store(store)
+            self.assertEqual(self.codes("--holdfast", "--older-than", "0s")[1], 8, self.explain(store))
+            self.assertIn(os.path.basename(self.own_jar), map(os.path.basename, self.in_trash()))

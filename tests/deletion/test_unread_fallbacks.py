@@ -1,6 +1,7 @@
 """Commands that delete JARs must find the fallback records of other daemons, or report the directories that they cannot read."""
 import itertools
 import os
+import re
 import shutil
 
 from tests.deletion import flink_format
@@ -97,7 +98,7 @@ class UnreadFallbacks(WithRecorder):
             self.lead("blue", "file:" + directory).close()
             result = self.holdfast("clusters", "delete", "blue", "--with-files", *options, "--yes")
             is_kept = directory != self.cp1 and not options
-            self.assertEqual((result.code, os.path.exists(jar), UNCHECKED in result.output), (8 * is_kept, is_kept, not is_kept), result.output)
+            self.assertEqual((result.code, os.path.exists(jar), "warning: " + UNCHECKED in result.output), (8 * is_kept, is_kept, not is_kept), result.output)
 
     def test_the_jar_of_a_copy_that_has_only_a_fallback_and_no_checkpoint_is_kept(self):
         for in_bucket, command, is_beside_savepoint in itertools.product((True, False), ("retire", "retire unclaimed", "clean"), (False, True)):
@@ -117,3 +118,55 @@ class UnreadFallbacks(WithRecorder):
                 result = self.holdfast("clusters", "delete", "blue", "--with-files", *("--unclaimed",) * ("unclaimed" in command), "--yes")
             self.assert_exist(jar)
             self.assertEqual(self.storage.path_of(SUGGESTED.search(result.output)[1].split()[3]), records)
+
+    def fallback(self, directory, job=JOB_A):
+        path = f"{directory}/.holdfast-records/blue/blob/job_{job}/blob_holdfast-{OTHER_STORE}-00000000-01234567"
+        self.storage.write(path, b'{"format": 1, "restore_path": ""}')
+        return path
+
+    def test_a_purge_reads_the_fallbacks_outside_its_search(self):
+        for command, state in itertools.product(("retire", "clean"), ("recorded", "other job", "not mounted")):
+            self.sandbox.reset({}, in_bucket=True)
+            volume = f"{self.sandbox.work}/volume"
+            os.makedirs(f"{volume}/other")
+            jar, job = self.jar("blue", f"job_{JOB_A}"), self.submit_with_jar()
+            job.suspend()
+            self.lead("blue", "file:" + volume).close()
+            if command == "retire":
+                self.prepare("clusters", "delete", "blue", "--with-files", "--yes")
+            else:
+                self.prepare("jobs", "delete", "blue", JOB_A, "--yes")
+            self.expire_trash()
+            self.lead("blue", "file:" + volume)
+            if command == "clean":
+                self.clean()
+            self.assert_deleted(jar)
+            shutil.rmtree(volume) if state == "not mounted" else self.fallback(volume, JOB_A if state == "recorded" else JOB_B)
+            purge = "gc", "purge", "--ha-folder", self.uri(self.storage.ha_directory), "--holdfast", "--older-than", "0s", "--yes"
+            result = self.holdfast(*purge)
+            is_kept = state == "recorded" or (command, state) == ("retire", "not mounted")
+            self.assertEqual((result.code, UNCHECKED in result.output), (8 * is_kept, (command, state) == ("clean", "not mounted")), self.explain(state))
+            if state == "recorded":
+                self.assertEqual(self.holdfast(*purge, "--unclaimed").code, 8)
+                self.prepare("undo", *re.search("holdfast undo (.*)", result.output)[1].split(), "--yes")
+                self.assert_exist(jar)
+            elif is_kept:
+                self.prepare(*purge, "--unclaimed")
+
+    def test_a_cleanup_of_a_directory_above_the_storage_dir_reads_the_fallbacks(self):
+        files = self.leftovers()
+        self.lead("blue", self.uri(self.cp1)).close()
+        self.fallback(self.cp1, JOB_B)
+        for options in ("--sole",), ("--ended-cluster", "ha/blue"):
+            self.prepare("gc", "run", "--ha-folder", self.storage.root, "--holdfast", *options, "--delete", "--yes")
+            self.assert_exist(*files)
+
+    def test_a_retirement_keeps_the_jar_of_a_waiting_job_whose_restore_path_is_not_mounted(self):
+        used, _ = self.savepoints()
+        self.checkpoint(f"{self.cp1}/{JOB_B}", 1)
+        jar, job = self.jar("blue", f"job_{JOB_A}"), PluginJob(self, "blue", JOB_A, self.cp1, submit=False)
+        job.session.call("PUT", f"/graphs/{JOB_A}", flink_format.job_graph("blue"), facts(graph={"restore_path": self.uri(used)}))
+        job.suspend()
+        shutil.rmtree(os.path.dirname(used))
+        self.assertEqual(self.holdfast("clusters", "delete", "blue", "--with-files", "--yes").code, 8)
+        self.assert_exist(jar)
