@@ -45,8 +45,7 @@ static void expire_by_age(const struct hf_survey *survey, struct hf_survey_direc
             "it may be the restore path of a job that the metadata store lacks after an outage or "
             "a restore, so the age counts from the daemon's next start";
     else if (hf_survey_may_be_awaited(survey, directory))
-        directory->note =
-            "an unlisted job has no known restore path, and may be waiting to start from it";
+        directory->note = "a job has no known restore path, and may be waiting to start from it";
     else
         directory->is_expired = true;
     directory->is_postponed = !directory->is_expired;

@@ -52,7 +52,7 @@ bool hf_ha_pointer_is_unknown(const char *snapshot)
     return !is_identified(snapshot);
 }
 
-bool hf_ha_pointer_is_plain_checkpoint(const char *snapshot)
+bool hf_ha_pointer_is_plain(const char *snapshot)
 {
     char path[HF_GC_FILES_PATH_MAX];
     struct stat st;

@@ -10,7 +10,7 @@ void hf_ha_pointer_snapshot(const struct hf_ha_path *ha, const char *pointer,
                             char out[HF_GC_FILES_PATH_MAX]);
 /* Whether that result is a local path whose name identifies no snapshot. */
 bool hf_ha_pointer_is_unknown(const char *snapshot);
-/* Whether such a chk-N exists here, and neither a mount nor a link has put it there. */
-bool hf_ha_pointer_is_plain_checkpoint(const char *snapshot);
+/* Whether such a snapshot exists here, and neither a mount nor a link has put it there. */
+bool hf_ha_pointer_is_plain(const char *snapshot);
 
 #endif

@@ -382,7 +382,7 @@ static const char *start_of(const struct hf_ha_path *ha, const char *snapshot)
         return snapshot;
     if (ha->kind == HF_HA_PATH_JOB_GRAPH || !hf_root_is_checkpoint_name(hf_location_name(snapshot)))
         return NULL;
-    return hf_ha_pointer_is_plain_checkpoint(snapshot) ? snapshot : "";
+    return hf_ha_pointer_is_plain(snapshot) ? snapshot : "";
 }
 
 static enum hf_status read_file(struct hf_stored_roots *stored, const char *uri,

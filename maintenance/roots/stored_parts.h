@@ -8,6 +8,7 @@
 #ifndef HF_MAINTENANCE_ROOTS_STORED_PARTS_H
 #define HF_MAINTENANCE_ROOTS_STORED_PARTS_H
 
+#include "maintenance/roots/listed_starts.h"
 #include "maintenance/roots/reference_index.h"
 #include "maintenance/roots/stored_roots.h"
 
@@ -54,6 +55,7 @@ struct hf_stored_roots {
     json_t *other_stores;
     /* The kinds of unexplained HA files that each job has (stored_starts.c). */
     json_t *starts;
+    struct hf_listed_starts *listed;
     /* The cluster, by the URI of each checkpoint that an unexplained file points to. */
     json_t *pointed;
     /* {job ID: cluster ID} of the unexplained records of other stores, and {job ID: true} of the unexplained checkpoint objects. */

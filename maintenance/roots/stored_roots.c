@@ -50,13 +50,15 @@ struct hf_stored_roots *hf_stored_roots_new(const struct hf_stored_options *opti
     stored->retained = json_object();
     stored->retainers = json_object();
     stored->corrupt = json_object();
-    if (stored->unfollowed != NULL && stored->unreached != NULL && stored->loans != NULL &&
-        stored->sums != NULL && stored->known != NULL && stored->unexplained != NULL &&
-        stored->unexplained_by_flink != NULL && stored->pointed != NULL &&
-        stored->recorded != NULL && stored->with_objects != NULL && stored->borrowed != NULL &&
-        stored->restored != NULL && stored->retained != NULL && stored->retainers != NULL &&
-        stored->corrupt != NULL && stored->submitted != NULL && stored->starts != NULL &&
-        stored->ends != NULL && stored->rivals != NULL && stored->other_stores != NULL)
+    stored->listed = hf_listed_starts_new(options->storages, options->cache);
+    if (stored->listed != NULL && stored->unfollowed != NULL && stored->unreached != NULL &&
+        stored->loans != NULL && stored->sums != NULL && stored->known != NULL &&
+        stored->unexplained != NULL && stored->unexplained_by_flink != NULL &&
+        stored->pointed != NULL && stored->recorded != NULL && stored->with_objects != NULL &&
+        stored->borrowed != NULL && stored->restored != NULL && stored->retained != NULL &&
+        stored->retainers != NULL && stored->corrupt != NULL && stored->submitted != NULL &&
+        stored->starts != NULL && stored->ends != NULL && stored->rivals != NULL &&
+        stored->other_stores != NULL)
         return stored;
     hf_stored_roots_free(stored);
     return NULL;
@@ -113,6 +115,7 @@ void hf_stored_roots_free(struct hf_stored_roots *stored)
     json_decref(stored->unexplained_by_flink);
     json_decref(stored->submitted);
     json_decref(stored->starts);
+    hf_listed_starts_free(stored->listed);
     json_decref(stored->ends);
     json_decref(stored->pointed);
     json_decref(stored->recorded);
@@ -131,6 +134,7 @@ void hf_stored_roots_explain(struct hf_stored_roots *stored, const struct hf_roo
 {
     char directory[HF_GC_FILES_PATH_MAX];
 
+    hf_listed_starts_take(stored->listed, roots);
     stored->reads_ha = true;
     stored->omits_objects = roots->objects == HF_OBJECTS_OMITTED;
     stored->services = roots->services;

@@ -197,7 +197,7 @@ const char *hf_stored_roots_corrupt_neighbour(const struct hf_stored_roots *stor
 json_t *hf_stored_roots_awaited(const struct hf_stored_roots *stored);
 /* Visits the periods of the last HF_STORED_LOST_JOB_MS in which a job with an unknown restore path may have been
  * submitted: each gap, and the moment of each unexplained job that has only JARs. A job whose HA files have
- * an unknown restore path counts at any age. */
+ * an unknown restore path counts at any age, and so does one of listed_starts.h. */
 void hf_stored_roots_each_submission(const struct hf_stored_roots *stored,
                                      void (*visit)(void *arg, struct hf_store_gap period),
                                      void *arg);

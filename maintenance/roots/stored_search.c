@@ -776,6 +776,7 @@ enum hf_status hf_stored_roots_search(struct hf_stored_roots *stored, const char
     enum hf_status status = search(stored, uri, start, err);
 
     hf_confinement_set(confinement);
+    hf_listed_starts_cover(stored->listed, uri);
     if (status != HF_OK)
         hf_stored_roots_repeat(stored);
     return status;

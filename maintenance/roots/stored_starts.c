@@ -113,6 +113,40 @@ uint64_t hf_stored_roots_submitted_in_gap(const struct hf_stored_roots *stored)
     return latest_ms;
 }
 
+/* An unknown time counts as the end of today, which keeps every snapshot and changes only once a day. */
+static struct hf_store_gap period_of(const json_t *listed)
+{
+    enum { DAY_MS = 24 * 3600 * 1000 };
+    const uint64_t ms = (uint64_t)hf_json_int(listed, "ms");
+
+    return (struct hf_store_gap){ms, ms != 0 ? ms : (hf_clock_wall_ms() / DAY_MS + 1) * DAY_MS};
+}
+
+static void take_listed_starts(const struct hf_stored_roots *stored, uint64_t until_ms,
+                               struct hf_stored_waiting *latest)
+{
+    char cluster[64];
+    char path[96];
+    const json_t *job;
+    size_t i;
+
+    json_array_foreach(hf_listed_starts_find(stored->listed), i, job)
+    {
+        const struct hf_store_gap period = period_of(job);
+        const char *id = hf_json_text(job, "job");
+        if (period.from_ms > until_ms || period.until_ms <= latest->submitted_ms ||
+            hf_services_is_unrelated(&stored->services, hf_json_text(job, "cluster")))
+            continue;
+        latest->submitted_ms = period.until_ms;
+        snprintf(latest->text, sizeof latest->text,
+                 "%s%.32s of cluster %s starts from %s, which may be any earlier snapshot under "
+                 "another name. Wait until the job or a successor has a checkpoint",
+                 id[0] != '\0' ? "the job " : "a job", id,
+                 hf_text_show(hf_json_text(job, "cluster"), cluster, sizeof cluster),
+                 hf_text_show(hf_json_text(job, "path"), path, sizeof path));
+    }
+}
+
 void hf_stored_roots_each_submission(const struct hf_stored_roots *stored,
                                      void (*visit)(void *arg, struct hf_store_gap period),
                                      void *arg)
@@ -133,6 +167,9 @@ void hf_stored_roots_each_submission(const struct hf_stored_roots *stored,
         if (may_wait(job, ms))
             visit(arg, (struct hf_store_gap){ms, ms});
     }
+    const json_t *listed = hf_listed_starts_find(stored->listed);
+    for (size_t i = 0; i < json_array_size(listed); i++)
+        visit(arg, period_of(json_array_get(listed, i)));
 }
 
 /* Returns the latest submission up to `until_ms` of the jobs that may wait, or of the others, and describes its job. */
@@ -178,6 +215,7 @@ struct hf_stored_waiting hf_stored_roots_waiting(const struct hf_stored_roots *s
                  "unknown here, so it may be waiting to start from any earlier snapshot. Name its "
                  "HA service",
                  job);
+    take_listed_starts(stored, until_ms, &latest);
     latest.lapsed_ms = latest_submission(stored, until_ms, false, job, sizeof job);
     if (latest.lapsed_ms != 0)
         snprintf(latest.lapsed, sizeof latest.lapsed,
