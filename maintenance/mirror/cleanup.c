@@ -255,7 +255,9 @@ static void note_waiting_job(struct cleaning *c, const struct hf_mirror_search *
 {
     const struct hf_stored_waiting waiting = hf_stored_roots_waiting(search->stored, UINT64_MAX);
 
-    hf_text_copy(c->work->awaited, sizeof c->work->awaited, waiting.text);
+    /* An outdated store keeps more than a single job does. */
+    if (hf_stored_roots_kept_until(search->stored, 0) == 0)
+        hf_text_copy(c->work->awaited, sizeof c->work->awaited, waiting.text);
 }
 
 static void note_lapse(struct cleaning *c, const struct hf_mirror_search *search,

@@ -118,7 +118,7 @@ struct hf_mirror_state {
         uint64_t points_deleted, files_deleted, bytes_deleted;
         /* Until then, expired files are kept for unlisted jobs whose restore path is unknown. 0: none are. */
         uint64_t postponed_until_ms;
-        /* The latest of those jobs that HA files show; "": none. */
+        /* The latest of those jobs; "": the cause is an outdated store. */
         char awaited[HF_ERROR_TEXT_MAX];
         /* Deletions wait for newer roots, or for a newer search. */
         bool has_garbage;
