@@ -679,17 +679,17 @@ struct need_check {
 };
 
 /* A retention with --unclaimed, or of version 0.8.0, moves a snapshot to the trash although a job may be waiting to start from it.
- * Only the jobs from before that run count, so that later submissions cannot keep its trash for ever. */
+ * Only the unlisted jobs from before that run count, so that leftovers cannot keep its trash for ever. A listed job counts for any run. */
 static const struct hf_stored_waiting *awaiting_job(struct need_check *c,
                                                     const struct hf_recheck *recheck,
                                                     const struct hf_gc_plan_entry *entry)
 {
     const struct hf_gc_history *run = &c->walk->run;
 
-    if (!run->head.is_tree || !hf_gc_is_metadata(entry->path) || c->purging->purge->is_unclaimed)
+    if (!hf_gc_is_metadata(entry->path) || c->purging->purge->is_unclaimed)
         return NULL;
     if (!c->has_waiting)
-        c->waiting = hf_recheck_waiting(recheck, run->marks.changed_ms);
+        c->waiting = hf_recheck_waiting(recheck, run->head.is_tree ? run->marks.changed_ms : 0);
     if (!c->has_waiting || entry->modified_ms < c->oldest_ms)
         c->oldest_ms = entry->modified_ms;
     c->has_waiting = true;

@@ -1,6 +1,7 @@
 #include "maintenance/executor/purge_fallbacks.h"
 
 #include "base/mutant.h"
+#include "base/shell_word.h"
 #include "base/text.h"
 #include "base/uri.h"
 #include "gc/sweep/storage_dir.h"

@@ -29,20 +29,24 @@ static bool is_identified(const char *snapshot)
 }
 
 /* A restore path can be a symbolic link, whose name shows neither the job nor the checkpoint. */
-static void spell_snapshot(const char *pointer, char out[HF_GC_FILES_PATH_MAX])
+static bool spell_snapshot(const char *pointer, char out[HF_GC_FILES_PATH_MAX])
 {
+    char given[HF_GC_FILES_PATH_MAX];
     struct hf_location location;
 
     if (pointer[0] == '\0' || !hf_location_spell(HF_BYTES_OF_STRING(pointer), out))
-        return;
+        return false;
     if (strcmp(hf_location_name(out), "_metadata") == 0)
         hf_location_parent(out, out);
+    hf_text_copy(given, sizeof given, out);
     if ((is_local_without_job(out) || !is_identified(out)) && hf_location_init(&location, out)) {
         hf_text_copy(out, HF_GC_FILES_PATH_MAX, location.resolved);
         hf_location_release(&location);
     }
     if (strcmp(hf_location_name(out), "_metadata") == 0)
         hf_location_parent(out, out);
+    return !is_identified(given) &&
+           (is_identified(out) || strcmp(hf_location_name(given), hf_location_name(out)) != 0);
 }
 
 /* A link or a mount on the job's host can give any snapshot another name. What this host has at that path may be an alias or
@@ -80,10 +84,11 @@ static void place_beside_fallback(struct hf_bytes fallback, char snapshot[HF_GC_
         memcpy(snapshot, there, sizeof there);
 }
 
-void hf_ha_pointer_snapshot(const struct hf_ha_path *ha, const char *pointer,
+bool hf_ha_pointer_snapshot(const struct hf_ha_path *ha, const char *pointer,
                             char out[HF_GC_FILES_PATH_MAX])
 {
     out[0] = '\0';
-    spell_snapshot(pointer, out);
+    const bool is_linked = spell_snapshot(pointer, out);
     place_beside_fallback(ha->fallback, out);
+    return is_linked;
 }

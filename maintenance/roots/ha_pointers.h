@@ -5,8 +5,9 @@
 
 #include "maintenance/roots/ha_paths.h"
 
-/* Writes the snapshot's directory, or "" for an empty pointer. */
-void hf_ha_pointer_snapshot(const struct hf_ha_path *ha, const char *pointer,
+/* Writes the snapshot's directory, or "" for an empty pointer. True: a link on this host has led there, which may have another
+ * target on the job's host. */
+bool hf_ha_pointer_snapshot(const struct hf_ha_path *ha, const char *pointer,
                             char out[HF_GC_FILES_PATH_MAX]);
 /* Whether that result is a local path whose name identifies no snapshot. */
 bool hf_ha_pointer_is_unknown(const char *snapshot);

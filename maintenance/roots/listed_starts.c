@@ -60,7 +60,7 @@ void hf_listed_starts_cover(struct hf_listed_starts *s, const char *uri)
 
 /* False: the root is a handle that cannot be read, which hf_references_read reports. */
 static bool snapshot_of(struct hf_root_reader *r, const struct hf_root *root,
-                        char out[HF_GC_FILES_PATH_MAX])
+                        char out[HF_GC_FILES_PATH_MAX], bool *out_is_linked)
 {
     char pointer[HF_GC_FILES_PATH_MAX];
     uint64_t started_ms;
@@ -69,7 +69,8 @@ static bool snapshot_of(struct hf_root_reader *r, const struct hf_root *root,
     if (root->kind == HF_ROOT_HANDLE &&
         hf_root_read_handle(r, root, pointer, &started_ms) != HF_ROOT_READ)
         return false;
-    hf_ha_pointer_snapshot(&(struct hf_ha_path){.kind = HF_HA_PATH_OTHER}, pointer, out);
+    *out_is_linked =
+        hf_ha_pointer_snapshot(&(struct hf_ha_path){.kind = HF_HA_PATH_OTHER}, pointer, out);
     return true;
 }
 
@@ -122,7 +123,8 @@ static bool has_later_state(const struct hf_listed_starts *s, struct hf_root_rea
     for (const struct hf_root *root = s->roots.at; root < s->roots.at + s->roots.count; root++) {
         const bool is_retained = hf_root_has_checkpoint(root) && root->state != HF_ROOT_DECLARED;
         if (has_snapshot(root) && is_of_same_job(start, root) &&
-            (is_retained || is_declared_by_resource(start)) && snapshot_of(r, root, other) &&
+            (is_retained || is_declared_by_resource(start)) &&
+            snapshot_of(r, root, other, &(bool){false}) &&
             (is_retained ? strcmp(other, snapshot) != 0
                          : other[0] != '\0' && !hf_ha_pointer_is_unknown(other)))
             return true;
@@ -210,9 +212,13 @@ const json_t *hf_listed_starts_find(struct hf_listed_starts *s)
         add_start(s, "", "", "a path that was not read for lack of memory", 0);
     for (size_t i = 0; r.index != NULL && i < s->roots.count; i++) {
         const struct hf_root *root = &s->roots.at[i];
-        if (may_be_start(root) && snapshot_of(&r, root, snapshot) && is_doubtful(s, snapshot) &&
-            !is_own_checkpoint(s, root, snapshot) && !has_later_state(s, &r, root, snapshot))
-            add_start(s, root->cluster, root->job, snapshot, submission_ms(s, root));
+        bool is_linked;
+        if (may_be_start(root) && snapshot_of(&r, root, snapshot, &is_linked) &&
+            (is_linked || is_doubtful(s, snapshot)) && !is_own_checkpoint(s, root, snapshot) &&
+            !has_later_state(s, &r, root, snapshot))
+            add_start(s, root->cluster, root->job,
+                      is_linked && root->kind != HF_ROOT_HANDLE ? root->uri : snapshot,
+                      submission_ms(s, root));
     }
     hf_confinement_set(confinement);
     hf_references_free(r.index);

@@ -376,8 +376,10 @@ static bool note_start(struct hf_stored_roots *stored, const struct hf_ha_path *
 
 /* The pointer for note_start. Flink lists the restored snapshot as a checkpoint too. An unknown chk-N may be that snapshot, or
  * the job's own with create-subdir: false, so it shows neither that the job waits nor that it has started. */
-static const char *start_of(const struct hf_ha_path *ha, const char *snapshot)
+static const char *start_of(const struct hf_ha_path *ha, const char *snapshot, bool is_linked)
 {
+    if (is_linked)
+        return NULL;
     if (!hf_ha_pointer_is_unknown(snapshot))
         return snapshot;
     if (ha->kind == HF_HA_PATH_JOB_GRAPH || !hf_root_is_checkpoint_name(hf_location_name(snapshot)))
@@ -417,7 +419,7 @@ static enum hf_status read_file(struct hf_stored_roots *stored, const char *uri,
     if (ha.job[0] == '\0' && (has_failed || why.status == HF_CORRUPT) &&
         !hf_ha_path_is_of_listed_cluster(stored, &ha))
         note_unattributed(stored, &ha, uri, &why);
-    hf_ha_pointer_snapshot(&ha, pointer, directory);
+    const bool is_linked = hf_ha_pointer_snapshot(&ha, pointer, directory);
     size_t at = strlen(directory);
     if (hf_gc_path_job(HF_BYTES_OF_STRING(directory), &at))
         memcpy(owner, directory + at, HF_GC_JOB_SIZE);
@@ -428,7 +430,7 @@ static enum hf_status read_file(struct hf_stored_roots *stored, const char *uri,
         return HF_OK;
     if (ha.borrows)
         keep_files(stored, uri, directory, BORROWED_FILES);
-    enum hf_status status = note_start(stored, &ha, uri, start_of(&ha, directory))
+    enum hf_status status = note_start(stored, &ha, uri, start_of(&ha, directory, is_linked))
                                 ? keep_job(stored, ha.job, &ha)
                                 : HF_NO_MEMORY;
     if (status != HF_OK || directory[0] == '\0')

@@ -213,7 +213,7 @@ struct hf_stored_waiting {
  * `not_checked`. */
 void hf_stored_note_lapse(const struct hf_stored_waiting *waiting, uint64_t written_ms,
                           char not_checked[HF_ERROR_TEXT_MAX]);
-/* Considers the submissions up to `until_ms`. */
+/* Considers the listed jobs, and the other submissions up to `until_ms`. */
 struct hf_stored_waiting hf_stored_roots_waiting(const struct hf_stored_roots *stored,
                                                  uint64_t until_ms);
 /* After a restore of the daemon's store, or with JARs from a gap, a job that the store lacks may use anything from

@@ -14,6 +14,9 @@
 #include <stdio.h>
 #include <string.h>
 
+/* A job can be submitted right after its snapshot was written, and the two storages have their own clocks. */
+enum { SKEW_MS = 60 * 1000 };
+
 bool hf_stored_starts_note(struct hf_stored_roots *stored, const char *key, const char *cluster,
                            enum hf_stored_start_file kind, const char *uri, const char *pointer)
 {
@@ -122,7 +125,7 @@ static struct hf_store_gap period_of(const json_t *listed)
     return (struct hf_store_gap){ms, ms != 0 ? ms : (hf_clock_wall_ms() / DAY_MS + 1) * DAY_MS};
 }
 
-static void take_listed_starts(const struct hf_stored_roots *stored, uint64_t until_ms,
+static void take_listed_starts(const struct hf_stored_roots *stored,
                                struct hf_stored_waiting *latest)
 {
     char cluster[64];
@@ -134,7 +137,7 @@ static void take_listed_starts(const struct hf_stored_roots *stored, uint64_t un
     {
         const struct hf_store_gap period = period_of(job);
         const char *id = hf_json_text(job, "job");
-        if (period.from_ms > until_ms || period.until_ms <= latest->submitted_ms ||
+        if (period.until_ms <= latest->submitted_ms ||
             hf_services_is_unrelated(&stored->services, hf_json_text(job, "cluster")))
             continue;
         latest->submitted_ms = period.until_ms;
@@ -215,7 +218,9 @@ struct hf_stored_waiting hf_stored_roots_waiting(const struct hf_stored_roots *s
                  "unknown here, so it may be waiting to start from any earlier snapshot. Name its "
                  "HA service",
                  job);
-    take_listed_starts(stored, until_ms, &latest);
+    take_listed_starts(stored, &latest);
+    if (latest.submitted_ms != 0)
+        latest.submitted_ms += SKEW_MS;
     latest.lapsed_ms = latest_submission(stored, until_ms, false, job, sizeof job);
     if (latest.lapsed_ms != 0)
         snprintf(latest.lapsed, sizeof latest.lapsed,

@@ -94,3 +94,38 @@ class RenamedPaths(WithRecorder):
             self.checkpoint(f"{self.cp2}/{JOB_C}", number)
             self.holdfast(*line)
             self.assertEqual(sorted(flink_format.checkpoint_number(each.read_bytes()) for each in Path(mirror).rglob("_metadata")), expected, self.explain(""))
+
+    def test_a_purge_keeps_a_checkpoint_from_which_a_later_job_may_start(self):
+        for command in "delete", "expire":
+            self.sandbox.reset({})
+            checkpoint = self.checkpoint(f"{self.cp1}/{JOB_C}", 1)
+            self.clock.advance(wall=40 * DAY)
+            self.prepare("checkpoints", "delete", checkpoint, "--ended", "--holdfast", "--yes") if command == "delete" else self.expire()
+            self.assert_deleted(checkpoint + "/_metadata")
+            os.makedirs(path := f"{self.sandbox.work}/pod/restore")
+            complete = self.later(lambda: self.start("holdfast", path))
+            purge = "gc", "purge", "--folder", self.storage.root, "--holdfast", *self.kubernetes.options, *self.zookeeper.options, "--older-than", "0s", "--yes"
+            self.assertEqual(self.holdfast(*purge).code, 8, self.explain(command))
+            complete()
+            self.prepare(*purge)
+
+    def test_a_link_on_this_host_may_have_another_target_on_that_of_the_job(self):
+        for source in "holdfast", "zookeeper", "unnamed":
+            self.sandbox.reset({})
+            used, other = self.savepoints()
+            self.ended(self.cp1, JOB_C)
+            os.symlink(other, link := f"{self.sandbox.work}/latest")
+            self.record("blue", JOB_A, link) if source == "unnamed" else self.start(source, link)
+            self.expire()
+            self.assert_intact(used)
+            self.assert_intact(other)
+
+    def test_the_clock_of_the_snapshot_may_be_ahead(self):
+        self.ended(self.cp1, JOB_C)
+        os.makedirs(path := f"{self.sandbox.work}/pod/restore")
+        self.start("zookeeper", path)
+        self.storage.snapshot()
+        self.clock.advance(wall=30)
+        used = self.savepoint("savepoint-cccccc-0123456789ab")
+        self.expire()
+        self.assert_intact(used)
