@@ -129,3 +129,19 @@ class RenamedPaths(WithRecorder):
         used = self.savepoint("savepoint-cccccc-0123456789ab")
         self.expire()
         self.assert_intact(used)
+
+    def test_a_resource_of_the_operator_keeps_it_until_its_cluster_has_other_state(self):
+        for state in "none", "checkpoint", "savepoint":
+            self.sandbox.reset({})
+            used, latest = self.savepoints()
+            self.ended(self.cp1, JOB_C)
+            os.makedirs(path := f"{self.sandbox.work}/pod/restore")
+            self.kubernetes.add_flink_deployment("blue", suspended=True)
+            resource = self.kubernetes.api.resources["flinkdeployments", "blue"]
+            resource["spec"]["job"]["initialSavepointPath"] = self.uri(path)
+            if state == "checkpoint":
+                self.store_job(self.kubernetes, "blue", JOB_A, self.checkpoint(f"{self.cp1}/{JOB_A}", 2))
+            elif state == "savepoint":
+                resource["status"]["jobStatus"] = {"upgradeSavepointPath": self.uri(latest)}
+            self.expire()
+            self.assert_intact(used) if state == "none" else self.assert_deleted(used + "/_metadata")
