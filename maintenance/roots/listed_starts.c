@@ -120,6 +120,8 @@ static bool has_later_state(const struct hf_listed_starts *s, struct hf_root_rea
 {
     char other[HF_GC_FILES_PATH_MAX];
 
+    if (start->is_next_start)
+        return false;
     for (const struct hf_root *root = s->roots.at; root < s->roots.at + s->roots.count; root++) {
         const bool is_retained = hf_root_has_checkpoint(root) && root->state != HF_ROOT_DECLARED;
         if (has_snapshot(root) && is_of_same_job(start, root) &&

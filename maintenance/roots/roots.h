@@ -82,6 +82,8 @@ struct hf_root {
      * known the job since its submission, and the job neither claimed a restore path nor had a
      * checkpoint elsewhere. If such a root cannot be read, only its own directory is affected. */
     bool self_contained;
+    /* The operator starts the job from this path next, whatever other state its cluster has. */
+    bool is_next_start;
     /* Teams share the daemon, and the cluster's YARN application has not confirmed the cluster. */
     bool is_unverified;
     /* With the plugin's HF_ROOT_WRITER: the cluster has a leader. Older daemons do not report that. */

@@ -94,6 +94,29 @@ static void add_earlier_spec(const struct listing *l, const json_t *status, cons
     add_spec(l, json_object_get(earlier, "spec"));
 }
 
+static json_int_t nonce_of(const json_t *spec)
+{
+    return hf_json_int(json_object_get(spec, "job"), "savepointRedeployNonce");
+}
+
+/* A new savepointRedeployNonce selects initialSavepointPath, and a suspended job resumes from upgradeSavepointPath. */
+static void add_next_start(const struct listing *l, const json_t *spec, const json_t *status)
+{
+    const json_t *job = json_object_get(spec, "job");
+    json_auto_t *last = json_loads(
+        hf_json_text(json_object_get(status, "reconciliationStatus"), "lastReconciledSpec"), 0,
+        NULL);
+    const json_t *wrapped = json_object_get(last, "spec");
+    struct listing next = *l;
+
+    next.root.is_next_start = true;
+    if (nonce_of(spec) != 0 && nonce_of(spec) != nonce_of(wrapped != NULL ? wrapped : last))
+        add_restore_path(&next, hf_json_text(job, "initialSavepointPath"));
+    else if (strcasecmp(hf_json_text(job, "state"), "suspended") == 0)
+        add_restore_path(
+            &next, hf_json_text(json_object_get(status, "jobStatus"), "upgradeSavepointPath"));
+}
+
 static void add_status(const struct listing *l, const json_t *status)
 {
     const json_t *job = json_object_get(status, "jobStatus");
@@ -171,6 +194,7 @@ static enum hf_status visit_job(void *arg, json_t *item)
         .source = "kubernetes", .cluster = cluster, .job = hf_observation_is_id(job) ? job : ""};
     add_spec(l, spec);
     add_status(l, status);
+    add_next_start(l, spec, status);
     if (l->root.job[0] != '\0' && !has_ended(status))
         add_job(l, id, spec, session[0] != '\0' ? json_object_get(l->sessions, cluster) : spec,
                 strcmp(hf_json_text(status, "lifecycleState"), "SUSPENDED") == 0);

@@ -1,5 +1,6 @@
 """A mount on the job's host can rename its restore path. The root of a listed job then does not show which snapshot the job needs."""
 import itertools
+import json
 import os
 import shutil
 import uuid
@@ -145,3 +146,18 @@ class RenamedPaths(WithRecorder):
                 resource["status"]["jobStatus"] = {"upgradeSavepointPath": self.uri(latest)}
             self.expire()
             self.assert_intact(used) if state == "none" else self.assert_deleted(used + "/_metadata")
+
+    def test_other_state_does_not_replace_the_next_start_of_a_resource(self):
+        for reconciled_nonce, resumes_from_path, is_kept in (1, False, True), (None, False, True), (2, True, True), (2, False, False):
+            self.sandbox.reset({})
+            used, latest = self.savepoints()
+            self.ended(self.cp1, JOB_C)
+            os.makedirs(path := f"{self.sandbox.work}/pod/restore")
+            self.kubernetes.add_flink_deployment("blue", suspended=True)
+            resource = self.kubernetes.api.resources["flinkdeployments", "blue"]
+            resource["spec"]["job"].update(initialSavepointPath=self.uri(path), savepointRedeployNonce=2)
+            resource["status"].update(
+                jobStatus={"upgradeSavepointPath": self.uri(path if resumes_from_path else latest), "savepointInfo": {"lastSavepoint": {"location": self.uri(latest)}}},
+                reconciliationStatus={"lastReconciledSpec": json.dumps({"spec": {"job": {"savepointRedeployNonce": reconciled_nonce}}})})
+            self.expire()
+            self.assert_intact(used) if is_kept else self.assert_deleted(used + "/_metadata")
