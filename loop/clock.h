@@ -11,6 +11,9 @@
 #include <stdint.h>
 #include <uv.h>
 
+/* The tolerated difference between the clocks of two hosts or storages. */
+enum { HF_CLOCK_SKEW_MS = 60 * 1000 };
+
 /* For leases and time limits: milliseconds since the machine started. Never set back, and goes
  * on while the machine is suspended, so that a replica that wakes up does not trust a lease that
  * has run out. */

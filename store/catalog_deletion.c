@@ -5,6 +5,7 @@
 #include "store/observed.h"
 #include "store/quota.h"
 #include "store/runs.h"
+#include "store/former_directories.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -498,11 +499,14 @@ static enum hf_status newer_data_check(struct hf_edit e, const char *target)
                         label.text);
 }
 
-static void cluster_restore(struct hf_edit e, const struct deletion *deletion)
+static void cluster_restore(struct hf_edit e, const struct deletion *deletion, uint64_t wall_ms)
 {
+    struct hf_cluster_info restored;
     struct deletion marker;
     struct hf_walk walk;
 
+    if (hf_value_read(deletion->registration, hf_cluster_fields, &restored))
+        hf_former_directories_add(e.ks, e.ref, restored.checkpoint_dir, wall_ms, e.txn);
     value_set(e, "", deletion->registration);
     value_set(e, "/owner", deletion->owner);
     value_set(e, "/deployment", deletion->deployment);
@@ -514,7 +518,8 @@ static void cluster_restore(struct hf_edit e, const struct deletion *deletion)
     }
 }
 
-enum hf_status hf_catalog_deletion_undo(struct hf_edit e, const char *id, bool *out_quarantined)
+enum hf_status hf_catalog_deletion_undo(struct hf_edit e, const char *id, uint64_t wall_ms,
+                                        bool *out_quarantined)
 {
     struct hf_key set = set_key(id);
     struct deletion deletion;
@@ -532,7 +537,7 @@ enum hf_status hf_catalog_deletion_undo(struct hf_edit e, const char *id, bool *
     if (*out_quarantined)
         return hf_catalog_trash_restore(e, id);
     if (deletion.target[0] == '\0')
-        cluster_restore(e, &deletion);
+        cluster_restore(e, &deletion, wall_ms);
     else if (!hf_bytes_equal(deletion.deployment, value_of(e, "/deployment")))
         hf_deployment_note_adoption(e);
     data_move(e, set.text, e.ref->path, deletion.target);

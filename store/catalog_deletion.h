@@ -63,6 +63,7 @@ uint64_t hf_clusters_count(struct hf_keyspace ks);
 /* Undoes a deletion of the cluster e.ref. A job or application returns as a quarantine with the same
  * ID if the cluster has another owner or deployment now, which *out_quarantined reports.
  * HF_CONFLICT: the cluster has a session. HF_EXISTS: there is newer data. HF_NOT_FOUND. */
-enum hf_status hf_catalog_deletion_undo(struct hf_edit e, const char *id, bool *out_quarantined);
+enum hf_status hf_catalog_deletion_undo(struct hf_edit e, const char *id, uint64_t wall_ms,
+                                        bool *out_quarantined);
 
 #endif

@@ -1,5 +1,6 @@
 /* Keeps the records of runs within their limits. A cluster's limit is enforced when one of its runs
  * ends, and the total size by a trim in the background. */
+#include "store/former_directories.h"
 #include "store/runs_parts.h"
 
 #include <stdio.h>
@@ -156,6 +157,8 @@ static void entry_expire(const struct hf_runs_trim *trim, struct hf_keyspace ks,
     } else if (is_below(entry, HF_RUNS_ENDED)) {
         if (hf_runs_decode(entry, NULL, &run) && is_old(&run, 0, wall_ms))
             hf_runs_delete(ks, entry, txn);
+    } else if (hf_former_directory_has_expired(ks, entry->key)) {
+        hf_txn_delete(txn, key_of(entry).text);
     } else if (is_below(entry, HF_RUNS_OPEN) && hf_runs_decode(entry, &cluster, &run) &&
                !trim->exists(trim->arg, ks, &cluster, &run)) {
         struct hf_run_edit edit = {

@@ -73,17 +73,19 @@ static enum hf_status open_storages(struct hf_cli_retirement *r, struct hf_error
         status = hf_gc_evidence_open(cli, checkpoint_dir, evidence, err);
     if (status == HF_OK)
         status = hf_copy_access_open(cli, checkpoint_dir, r->mirror, &r->access, err);
-    r->rules = (struct hf_retirement){.cluster = r->name,
-                                      .path = r->path,
-                                      .checkpoint_dir = checkpoint_dir,
-                                      .storage_dir = storage_dir,
-                                      .runs = json_object_get(r->runs, "runs"),
-                                      .all_roots = hf_cli_roots_loader(cli),
-                                      .api = hf_cli_daemon_api(cli),
-                                      .storages = &evidence->storages,
-                                      .cache = evidence->cache,
-                                      .registrations = evidence->registrations,
-                                      .is_unclaimed = cli->opt.unclaimed};
+    r->rules = (struct hf_retirement){
+        .cluster = r->name,
+        .path = r->path,
+        .checkpoint_dir = checkpoint_dir,
+        .former_checkpoint_dirs = json_object_get(r->cluster, "former_checkpoint_dirs"),
+        .storage_dir = storage_dir,
+        .runs = json_object_get(r->runs, "runs"),
+        .all_roots = hf_cli_roots_loader(cli),
+        .api = hf_cli_daemon_api(cli),
+        .storages = &evidence->storages,
+        .cache = evidence->cache,
+        .registrations = evidence->registrations,
+        .is_unclaimed = cli->opt.unclaimed};
     r->removal = (struct hf_mirror_removal){.source_config = evidence->config,
                                             .target_config = r->access.target,
                                             .registrations = evidence->registrations,

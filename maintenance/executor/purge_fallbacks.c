@@ -33,7 +33,8 @@ enum hf_status hf_purge_check_fallbacks(struct hf_gc_purge *purge, const char *i
                         path[0] == '/' ? "" : "/", (int)file.above, path);
     if (status != HF_OK)
         return status;
-    hf_fallbacks_find(fallbacks, storage_dir, file.cluster, file.job, &found);
+    hf_fallbacks_find(fallbacks,
+                      &(struct hf_fallback_query){storage_dir, file.cluster, file.job, 0}, &found);
     /* Other runs have removed only the files of jobs that had ended, and may have needed --sole for that directory. */
     const bool is_retirement = strstr(id, HF_RETIREMENT_SUFFIX) != NULL;
     if (found.store[0] != '\0')

@@ -438,7 +438,6 @@ static enum hf_status list_directory(const struct hf_retirement *r, const char *
 static uint64_t last_run_ms(const struct hf_retirement *r, const char *job, uint64_t object_ms)
 {
     /* A submission uploads its JARs just before the run starts, and the storage has its own clock. */
-    enum { SKEW_MS = 60 * 1000 };
     uint64_t latest_ms = object_ms;
     const json_t *run;
     size_t i;
@@ -450,7 +449,7 @@ static uint64_t last_run_ms(const struct hf_retirement *r, const char *job, uint
         const uint64_t started_ms = (uint64_t)hf_json_int(run, "started_at");
         uint64_t ms = hf_run_record_last_ms(run);
         if (started_ms != 0 && ms == started_ms && object_ms == 0)
-            ms += SKEW_MS;
+            ms += HF_CLOCK_SKEW_MS;
         latest_ms = ms > latest_ms ? ms : latest_ms;
     }
     return latest_ms;
@@ -639,8 +638,10 @@ static void check_fallback(struct hf_retirement *r, struct hf_fallbacks *fallbac
     struct hf_fallback_finding found;
     char why[HF_ERROR_TEXT_MAX];
 
-    hf_fallbacks_find(fallbacks, r->storage_dir, hf_location_name(r->cluster),
-                      is_of_job ? set->job : "", &found);
+    hf_fallbacks_find(fallbacks,
+                      &(struct hf_fallback_query){r->storage_dir, hf_location_name(r->cluster),
+                                                  is_of_job ? set->job : "", 0},
+                      &found);
     if (found.store[0] != '\0') {
         explain_other_store(r, found.store, found.uri, why);
     } else if (found.keeps && !r->is_unclaimed) {
@@ -661,8 +662,9 @@ static void check_fallback(struct hf_retirement *r, struct hf_fallbacks *fallbac
 static void check_fallbacks(struct hf_retirement *r, struct hf_file_sets *sets, size_t first)
 {
     struct hf_fallbacks fallbacks = {.storages = r->storages, .stores = r->stores};
-    json_auto_t *cluster = json_pack("{s:s, s:s}", "cluster", hf_location_name(r->cluster),
-                                     "checkpoint_dir", r->checkpoint_dir);
+    json_auto_t *cluster =
+        json_pack("{s:s, s:s, s:O*}", "cluster", hf_location_name(r->cluster), "checkpoint_dir",
+                  r->checkpoint_dir, "former_checkpoint_dirs", r->former_checkpoint_dirs);
     const json_t *run;
     size_t i;
 

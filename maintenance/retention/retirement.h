@@ -15,6 +15,7 @@ struct hf_retirement {
     const char *path;    /* of the cluster in the API */
     /* As the cluster has registered them; "": none. */
     const char *checkpoint_dir;
+    json_t *former_checkpoint_dirs; /* as in GET /v1/clusters, or NULL */
     const char *storage_dir;
     /* The list of GET /v1/runs, for all clusters. */
     const json_t *runs;

@@ -11,6 +11,8 @@
 #include "maintenance/storage/denial.h"
 #include "maintenance/storage/files_folder.h"
 #include "maintenance/storage/mounts.h"
+#include "store/former_directories.h"
+#include "loop/clock.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -33,20 +35,21 @@ static json_t *member_of(json_t **object, const char *key)
 
 /* ---------------------------------------------------------------------------- the directories */
 
+/* `until_ms` is 0 unless it is a former checkpoint directory. Only that may be unknown (""). */
 static void add_place(struct hf_fallbacks *f, const char *id, const char *ns, const char *job,
-                      const char *uri, enum role role)
+                      const char *uri, enum role role, json_int_t until_ms)
 {
-    char directory[HF_GC_FILES_PATH_MAX];
+    char directory[HF_GC_FILES_PATH_MAX] = "";
     char key[2 * HF_GC_FILES_PATH_MAX];
 
-    if (uri[0] == '\0' || !hf_location_spell(HF_BYTES_OF_STRING(uri), directory))
+    if (uri[0] == '\0' ? until_ms == 0 : !hf_location_spell(HF_BYTES_OF_STRING(uri), directory))
         return;
-    snprintf(key, sizeof key, "%d/%.255s/%.32s/%s", role, ns, job, directory);
+    snprintf(key, sizeof key, "%d/%lld/%.255s/%.32s/%s", role, until_ms, ns, job, directory);
     f->is_incomplete |=
         json_object_set_new_nocheck(
             member_of(&f->places, id), key,
-            json_pack("{s:o, s:i, s:s, s:s}", "directory", json_string_nocheck(directory), "role",
-                      role, "namespace", ns, "job", job)) != 0;
+            json_pack("{s:o, s:i, s:s, s:s, s:I}", "directory", json_string_nocheck(directory),
+                      "role", role, "namespace", ns, "job", job, "until", until_ms)) != 0;
 }
 
 static void add_snapshot(struct hf_fallbacks *f, const char *id, const char *ns, const char *job,
@@ -55,7 +58,29 @@ static void add_snapshot(struct hf_fallbacks *f, const char *id, const char *ns,
     char directory[HF_GC_FILES_PATH_MAX];
 
     hf_fallback_parent(snapshot, directory);
-    add_place(f, id, ns, job, directory, role);
+    add_place(f, id, ns, job, directory, role, 0);
+}
+
+static void add_former_directories(struct hf_fallbacks *f, const char *id, const char *ns,
+                                   const json_t *cluster_or_run)
+{
+    const json_t *each;
+    size_t i;
+
+    json_array_foreach(json_object_get(cluster_or_run, "former_checkpoint_dirs"), i, each)
+    {
+        if (!HF_MUTANT(fallbacks_skip_former_directories))
+            add_place(f, id, ns, "", hf_json_text(each, "uri"), CONFIGURED,
+                      hf_json_int(each, "until"));
+    }
+}
+
+static void add_start(struct hf_fallbacks *f, const char *id, const char *job, json_int_t ms)
+{
+    json_t *starts = member_of(&f->starts, id);
+
+    if (json_object_get(starts, job) == NULL || ms < hf_json_int(starts, job))
+        f->is_incomplete |= json_object_set_new(starts, job, json_integer(ms)) != 0;
 }
 
 void hf_fallbacks_add_cluster(struct hf_fallbacks *f, const json_t *cluster)
@@ -66,7 +91,8 @@ void hf_fallbacks_add_cluster(struct hf_fallbacks *f, const json_t *cluster)
     f->is_incomplete |=
         json_object_set_new(member_of(&f->storage_dirs, id), ns,
                             json_string_nocheck(hf_json_text(cluster, "storage_dir"))) != 0;
-    add_place(f, id, ns, "", hf_json_text(cluster, "checkpoint_dir"), CONFIGURED);
+    add_place(f, id, ns, "", hf_json_text(cluster, "checkpoint_dir"), CONFIGURED, 0);
+    add_former_directories(f, id, ns, cluster);
 }
 
 /* A job can have its own checkpoint directory, and its run outlives the cluster's registration. */
@@ -79,6 +105,8 @@ void hf_fallbacks_add_run(struct hf_fallbacks *f, const json_t *run)
 
     if (strcmp(hf_json_text(run, "ha"), "holdfast") != 0)
         return;
+    add_former_directories(f, id, ns, run);
+    add_start(f, id, job, hf_json_int(run, "started_at"));
     add_snapshot(f, id, ns, job, last, HAS_STATE);
     add_snapshot(f, id, ns, job, hf_json_text(run, "restored_from"),
                  last[0] == '\0' ? HAS_STATE : FORMER_START);
@@ -206,13 +234,37 @@ static bool is_of_namesake(const struct hf_fallbacks *f, json_t *storage_dirs, c
     return false;
 }
 
-static void take_place(struct hf_fallbacks *f, const json_t *place, const char *storage_dir,
-                       const char *cluster, const char *job, struct hf_fallback_finding *out)
+/* An undo in a bucket renews the times of files, so a directory that precedes them is still read. */
+static bool precedes(const struct hf_fallbacks *f, const json_t *place,
+                     const struct hf_fallback_query *q)
+{
+    const uint64_t until_ms = (uint64_t)hf_json_int(place, "until");
+    const uint64_t since_ms =
+        q->job[0] != '\0' ? (uint64_t)hf_json_int(json_object_get(f->starts, q->cluster), q->job)
+                          : q->oldest_ms;
+
+    return until_ms != 0 && until_ms + HF_CLOCK_SKEW_MS < since_ms;
+}
+
+static void take_place(struct hf_fallbacks *f, const json_t *place,
+                       const struct hf_fallback_query *q, struct hf_fallback_finding *out)
 {
     const char *directory = hf_json_text(place, "directory");
+    const char *job = q->job;
     const json_int_t role = hf_json_int(place, "role");
     char uri[HF_GC_FILES_PATH_MAX];
-    const json_t *listing = listing_of(f, directory, cluster, uri);
+
+    if (directory[0] == '\0') {
+        if (!out->keeps && !precedes(f, place, q)) {
+            out->keeps = true;
+            snprintf(out->unread, sizeof out->unread,
+                     "an earlier checkpoint directory of cluster %.100s: the daemon records only "
+                     "the last %d",
+                     q->cluster, HF_FORMER_DIRECTORIES_MAX);
+        }
+        return;
+    }
+    const json_t *listing = listing_of(f, directory, q->cluster, uri);
     json_t *records = json_object_get(listing, "records");
     const char *store =
         json_string_value(job[0] != '\0' ? json_object_get(records, job)
@@ -223,29 +275,30 @@ static void take_place(struct hf_fallbacks *f, const json_t *place, const char *
         hf_text_copy(out->store, sizeof out->store, store);
         hf_text_copy(out->uri, sizeof out->uri, uri);
     }
-    if (cause[0] == '\0' || out->keeps || HF_MUTANT(fallbacks_skip_unread_directories))
+    if (cause[0] == '\0' || out->keeps || precedes(f, place, q) ||
+        HF_MUTANT(fallbacks_skip_unread_directories))
         return;
     out->keeps = role == HAS_STATE ||
                  (role == CONFIGURED && !(json_is_true(json_object_get(listing, "is_missing")) &&
-                                          hf_mount_seems_unused(directory, storage_dir)));
+                                          hf_mount_seems_unused(directory, q->storage_dir)));
     if (out->keeps || out->unread[0] == '\0')
         snprintf(out->unread, sizeof out->unread, "%.150s: %.200s", directory, cause);
 }
 
-void hf_fallbacks_find(struct hf_fallbacks *f, const char *storage_dir, const char *cluster,
-                       const char *job, struct hf_fallback_finding *out)
+void hf_fallbacks_find(struct hf_fallbacks *f, const struct hf_fallback_query *q,
+                       struct hf_fallback_finding *out)
 {
-    json_t *storage_dirs = json_object_get(f->storage_dirs, cluster);
+    json_t *storage_dirs = json_object_get(f->storage_dirs, q->cluster);
     const char *key;
     json_t *place;
 
     *out = (struct hf_fallback_finding){.keeps = false};
-    json_object_foreach(json_object_get(f->places, cluster), key, place)
+    json_object_foreach(json_object_get(f->places, q->cluster), key, place)
     {
         const char *of = hf_json_text(place, "job");
-        if ((job[0] == '\0' || of[0] == '\0' || strcmp(of, job) == 0) &&
-            !is_of_namesake(f, storage_dirs, place, storage_dir))
-            take_place(f, place, storage_dir, cluster, job, out);
+        if ((q->job[0] == '\0' || of[0] == '\0' || strcmp(of, q->job) == 0) &&
+            !is_of_namesake(f, storage_dirs, place, q->storage_dir))
+            take_place(f, place, q, out);
     }
     if (f->is_incomplete) {
         out->keeps = true;
@@ -256,6 +309,7 @@ void hf_fallbacks_find(struct hf_fallbacks *f, const char *storage_dir, const ch
 void hf_fallbacks_release(struct hf_fallbacks *f)
 {
     json_decref(f->places);
+    json_decref(f->starts);
     json_decref(f->storage_dirs);
     json_decref(f->listings);
     json_decref(f->failures);

@@ -15,7 +15,8 @@ struct hf_fallbacks {
     /* The stores that were read. */
     struct hf_store_ids stores;
 
-    json_t *places;       /* by cluster ID: a set of {directory, role, namespace, job} */
+    json_t *places;       /* by cluster ID: a set of {directory, role, namespace, job, until} */
+    json_t *starts;       /* {cluster ID: {job: start of its first run, or 0}} */
     json_t *storage_dirs; /* {cluster ID: {namespace: registered storageDir}} */
     json_t *listings;     /* by URI: {records: {job: store}} or {cause, is_missing} */
     json_t *failures;     /* {storage: cause} of those that are not asked again */
@@ -37,9 +38,16 @@ struct hf_fallback_finding {
     /* That directory may have the only record of a job. Otherwise it only warrants a warning. */
     bool keeps;
 };
-/* `cluster` is the ID of a cluster with files in the storageDir `storage_dir`. `job` is "" for any job. Blocks. */
-void hf_fallbacks_find(struct hf_fallbacks *fallbacks, const char *storage_dir, const char *cluster,
-                       const char *job, struct hf_fallback_finding *out);
+struct hf_fallback_query {
+    /* The ID of a cluster with files in that storageDir. */
+    const char *storage_dir, *cluster;
+    /* "": any job. `oldest_ms` is then the time of the oldest file in question, or 0. */
+    const char *job;
+    uint64_t oldest_ms;
+};
+/* Blocks. */
+void hf_fallbacks_find(struct hf_fallbacks *fallbacks, const struct hf_fallback_query *query,
+                       struct hf_fallback_finding *out);
 
 /* Formats a warning about `unread`. */
 #define HF_FALLBACK_UNREAD "whether another daemon has recorded a job in %.360s"

@@ -14,9 +14,6 @@
 #include <stdio.h>
 #include <string.h>
 
-/* A job can be submitted right after its snapshot was written, and the two storages have their own clocks. */
-enum { SKEW_MS = 60 * 1000 };
-
 bool hf_stored_starts_note(struct hf_stored_roots *stored, const char *key, const char *cluster,
                            enum hf_stored_start_file kind, const char *uri, const char *pointer)
 {
@@ -219,8 +216,9 @@ struct hf_stored_waiting hf_stored_roots_waiting(const struct hf_stored_roots *s
                  "HA service",
                  job);
     take_listed_starts(stored, &latest);
+    /* A job can be submitted right after its snapshot was written, and the two storages have their own clocks. */
     if (latest.submitted_ms != 0)
-        latest.submitted_ms += SKEW_MS;
+        latest.submitted_ms += HF_CLOCK_SKEW_MS;
     latest.lapsed_ms = latest_submission(stored, until_ms, false, job, sizeof job);
     if (latest.lapsed_ms != 0)
         snprintf(latest.lapsed, sizeof latest.lapsed,

@@ -11,6 +11,7 @@
 #include "maintenance/storage/concurrent.h"
 #include "maintenance/storage/file_source.h"
 #include "maintenance/storage/files_by_uri.h"
+#include "backends/common/json_buf.h"
 
 #include <string.h>
 
@@ -29,7 +30,7 @@ struct scan {
     struct handles stray_graphs;
     struct handles own_records;
     struct handles ended_records;
-    /* The set of the clusters with spare JARs or checkpoint objects, by hf_job_file.cluster. */
+    /* {hf_job_file.cluster: time of the cluster's oldest spare JAR or checkpoint object} */
     json_t *spare;
 };
 
@@ -80,7 +81,10 @@ static enum hf_status on_shown(void *arg, const struct hf_gc_entry *entry)
         return HF_OK;
     if (entry->kind == HF_GC_FILE && hf_storage_dir_is_spare(s->dir, &file) &&
         hf_storage_dir_job_file(entry->path, &of) &&
-        json_object_set_new_nocheck(s->spare, of.cluster, json_true()) != 0)
+        (json_object_get(s->spare, of.cluster) == NULL ||
+         entry->modified_ms < (uint64_t)hf_json_int(s->spare, of.cluster)) &&
+        json_object_set_new_nocheck(s->spare, of.cluster,
+                                    json_integer((json_int_t)entry->modified_ms)) != 0)
         return HF_NO_MEMORY;
     enum hf_status status = hf_storage_dir_show_time(s->dir, &file);
     const enum hf_submission_record record = hf_storage_dir_compared_record(s->dir, &file);
@@ -223,7 +227,7 @@ static enum hf_status scan_encoded(struct scan *s, struct hf_error *err)
 }
 
 static enum hf_status read_fallback(struct hf_storage_dir *dir, struct hf_leftover_fallbacks *f,
-                                    const char *cluster)
+                                    const char *cluster, uint64_t oldest_ms)
 {
     const struct hf_storage_dir_settings *settings = hf_storage_dir_settings_of(dir);
     const bool is_declared =
@@ -231,7 +235,8 @@ static enum hf_status read_fallback(struct hf_storage_dir *dir, struct hf_leftov
         (settings->ended != NULL && strcmp(hf_location_name(settings->ended), cluster) == 0);
     struct hf_fallback_finding found;
 
-    hf_fallbacks_find(f->known, f->uri, cluster, "", &found);
+    hf_fallbacks_find(f->known, &(struct hf_fallback_query){f->uri, cluster, "", oldest_ms},
+                      &found);
     if (found.store[0] != '\0')
         return hf_storage_dir_fallback(dir, cluster, found.store, found.uri);
     char *cause = found.keeps && !is_declared ? f->keeping : f->not_checked;
@@ -249,7 +254,7 @@ static enum hf_status read_fallbacks(const struct scan *s, struct hf_leftover_fa
     json_object_foreach(s->spare, cluster, value)
     {
         if (status == HF_OK && !HF_MUTANT(leftovers_ignore_fallbacks))
-            status = read_fallback(s->dir, f, cluster);
+            status = read_fallback(s->dir, f, cluster, (uint64_t)json_integer_value(value));
     }
     return status;
 }

@@ -3,6 +3,7 @@
 #include "gc/newest.h"
 #include "base/text.h"
 #include "store/yarn_records.h"
+#include "store/former_directories.h"
 
 #include <string.h>
 
@@ -133,19 +134,32 @@ static json_t *yarn_json(struct hf_keyspace ks, const struct hf_cluster_ref *ref
     return yarn;
 }
 
+json_t *hf_former_directories_json(struct hf_keyspace ks, const struct hf_cluster_ref *ref)
+{
+    json_auto_t *all = json_array();
+    struct hf_former_directory each;
+    struct hf_walk walk;
+
+    for (hf_former_directories_walk(&walk, ks, ref); hf_former_directories_next(&walk, &each);)
+        json_array_append_new(all, json_pack("{s:o, s:I}", "uri", hf_json_bytes(each.uri), "until",
+                                             (json_int_t)each.until_ms));
+    return json_array_size(all) > 0 ? json_incref(all) : NULL;
+}
+
 json_t *hf_run_json(struct hf_service *service, struct hf_keyspace ks,
                     const struct hf_cluster_ref *ref, const struct hf_job_run *run)
 {
     char ns[HF_NAME_MAX + 1] = "";
     char cluster[HF_NAME_MAX + 1] = "";
     char name[HF_JOB_NAME_SIZE];
+    struct hf_cluster_info info;
     bool is_decided = run->origin == HF_ORIGIN_EMPTY || run->origin == HF_ORIGIN_STATE;
 
     hf_cluster_ref_names(ref->path, ns, cluster, sizeof ns);
     hf_run_name_get(service, ks, ref, run, name);
     return json_pack(
         "{s:s, s:s, s:s, s:s?, s:s, s:s, s:o, s:o, s:o, s:o, s:s?, s:o, s:o, s:o, s:o, s:o, s:o, "
-        "s:o, s:o*, s:o*}",
+        "s:o, s:o*, s:o*, s:o*}",
         "namespace", ns, "cluster", cluster, "job_id", run->job, "name", text_or_null(name), "ha",
         hf_job_source_name(source_of(run)), "status", status_of(service, ks, ref, run), "cause",
         hf_json_bytes(run->cause), "started_at",
@@ -160,5 +174,7 @@ json_t *hf_run_json(struct hf_service *service, struct hf_keyspace ks,
         "last_checkpoint", checkpoint_json(run), "last_savepoint",
         run->flags.has_savepoint ? snapshot_json(&run->savepoint) : json_null(), "flink_version",
         hf_json_bytes(run->flink_version), "yarn", yarn_json(ks, ref, run), "has_triggered",
-        run->source == HF_RUN_OF_PLUGIN ? json_boolean(run->attempts_from != 0) : NULL);
+        run->source == HF_RUN_OF_PLUGIN ? json_boolean(run->attempts_from != 0) : NULL,
+        "former_checkpoint_dirs",
+        hf_cluster_get(ks, ref, &info) ? NULL : hf_former_directories_json(ks, ref));
 }

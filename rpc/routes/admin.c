@@ -13,6 +13,7 @@
 #include "rpc/sliced_call.h"
 #include "store/catalog_deletion.h"
 #include "store/clusters.h"
+#include "rpc/jobs/run_view.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -126,7 +127,7 @@ static json_t *cluster_json(struct hf_call *call, struct hf_keyspace ks,
         quarantines++;
     return json_pack(
         "{s:s, s:s, s:s, s:s, s:s, s:I, s:s?, s:s?, s:I, s:I, s:I, s:I, s:I, s:s?, s:s?, s:I, s:s, "
-        "s:s?, s:o}",
+        "s:s?, s:o, s:o*}",
         "namespace", ns, "cluster", name, "flink_version", info.flink_version, "storage_dir",
         info.storage_dir, "checkpoint_dir", info.checkpoint_dir, "registered_ms",
         (json_int_t)info.registered_ms, "holder", led ? leader.holder : NULL, "leader_session",
@@ -137,7 +138,8 @@ static json_t *cluster_json(struct hf_call *call, struct hf_keyspace ks,
         "owner", owned ? owner.id : NULL, "owner_name", owned ? owner.name : NULL, "quarantines",
         (json_int_t)quarantines, "ha", "holdfast", "deleted",
         hf_cluster_is_deleted(ks, ref, trash_id) ? trash_id : NULL, "workload_scanned",
-        hf_workload_scanned_on_plugin(ks, call->service->config, ref));
+        hf_workload_scanned_on_plugin(ks, call->service->config, ref), "former_checkpoint_dirs",
+        hf_former_directories_json(ks, ref));
 }
 
 /* The JobManager that leads a cluster. NULL: there is none. */

@@ -440,8 +440,10 @@ static enum hf_status restore(struct hf_call *call, struct hf_keyspace ks, json_
                             call->who.name, id);
     snprintf(ref.path, sizeof ref.path, "%s", entry.info.cluster);
     bool quarantined = entry.info.job[0] == '\0';
-    enum hf_status status = entry.is_deletion ? hf_catalog_deletion_undo(e, id, &quarantined)
-                                              : hf_catalog_trash_restore(e, id);
+    enum hf_status status =
+        entry.is_deletion ? hf_catalog_deletion_undo(
+                                e, id, call->service->ops->wall_ms(call->service), &quarantined)
+                          : hf_catalog_trash_restore(e, id);
     if (status == HF_OK)
         *out_answer = restore_answer(call->service, e, id, &entry, quarantined);
     return status;

@@ -237,6 +237,9 @@ def _record(release):
             fill_deployments(daemon)
         if "`/runs/" in release.format_page():
             fill_runs(daemon)
+        if "`/runs/directories/" in release.format_page():
+            for directory in "file:/former", "file:/ckpt":
+                close(JobManager(daemon, "redeployed", ttl_ms=DAY_MS, checkpoint_dir=directory).wait_granted())
         paths = observe(daemon, flink, ["orders", "absent"])
         common = {"version": release.version, "commit": release.commit}
         if release.includes("524e789"):

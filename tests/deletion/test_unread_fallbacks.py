@@ -5,7 +5,7 @@ import re
 import shutil
 
 from tests.deletion import flink_format
-from tests.deletion.clock import DAY
+from tests.deletion.clock import DAY, HOUR
 from tests.deletion.scenario import JOB_A, JOB_B, PluginJob
 from tests.deletion.test_daemon_records import WithRecorder
 from tests.deletion.test_submission_records import OTHER_STORE, SUGGESTED
@@ -170,3 +170,68 @@ class UnreadFallbacks(WithRecorder):
         shutil.rmtree(os.path.dirname(used))
         self.assertEqual(self.holdfast("clusters", "delete", "blue", "--with-files", "--yes").code, 8)
         self.assert_exist(jar)
+
+    def volumes(self, count):
+        """Checkpoint directories that no search of the storageDir reaches."""
+        for number in range(count):
+            os.makedirs(f"{self.sandbox.work}/volume{number}/other")
+        return [f"{self.sandbox.work}/volume{number}" for number in range(count)]
+
+    def redeploy(self, *directories):
+        for directory in directories:
+            self.clock.advance(wall=1)
+            self.lead("blue", "file:" + directory).close()
+
+    def test_a_fallback_in_a_former_checkpoint_directory_keeps_the_jar_of_a_stateless_job(self):
+        for case in "redeployed", "runs expired", "forgotten", "forgotten and redeployed", "retired", "undone", "purged":
+            self.sandbox.reset({}, in_bucket=True)
+            first, old, new = self.volumes(3)
+            jar = self.jar("blue", f"job_{JOB_A}")
+            self.submit_with_jar().suspend()
+            self.redeploy(first)
+            if case == "undone":
+                deletion = self.prepare("clusters", "delete", "blue", "--yes").output
+            self.redeploy(old)
+            command, code = ("gc", "run", "--ha-folder", self.uri(self.storage.ha_directory), "--holdfast", "--sole", "--yes"), 0
+            if case == "undone":
+                self.holdfast("undo", re.search(r"holdfast undo (\w+)", deletion)[1], "--yes")
+                self.assertEqual(self.daemon.get("/v1/clusters")["clusters"][0]["checkpoint_dir"], "file:" + first)
+            if case == "retired":
+                self.redeploy(new)
+                command = "clusters", "delete", "blue", "--with-files", "--yes"
+            else:
+                self.prepare("jobs", "delete", "blue", JOB_A, "--yes")
+                self.expire_trash()
+            if case.startswith("forgotten"):
+                self.daemon.run_timers(HOUR, rounds=2)
+                self.assertEqual(self.daemon.get("/v1/clusters")["clusters"], [])
+            if case not in ("forgotten", "retired"):
+                self.lead("blue", "file:" + new)
+            if case == "runs expired":
+                self.clock.advance(wall=100 * DAY)
+            if case == "purged":
+                self.clean()
+                command, code = ("gc", "purge", "--ha-folder", self.uri(self.storage.ha_directory), "--holdfast", "--older-than", "0s", "--yes"), 8
+            record = self.fallback(old)
+            result = self.holdfast(*command)
+            self.assertEqual((result.code, OTHER_STORE in result.output, os.path.exists(jar)), (code, True, case != "purged"), self.explain(case))
+            if "--sole" in command:
+                os.unlink(record)
+                self.prepare(*command)
+                self.assert_deleted(jar)
+
+    def test_an_unread_former_directory_keeps_only_the_files_from_its_time(self):
+        for former in ["/dev/missing/cp"], ["/dev/missing/cp", *(f"{self.sandbox.work}/volume{number}" for number in range(16))]:
+            self.sandbox.reset({})
+            current = self.volumes(17)[-1]
+            files = self.leftovers()
+            self.redeploy(*former)
+            self.lead("blue", "file:" + current)
+            self.assertEqual("/dev/missing/cp" in self.clean().output, len(former) == 1)
+            self.assert_exist(*files)
+            self.assertIn(UNCHECKED, self.clean("--sole").output)
+            self.assert_deleted(*files)
+            self.clock.advance(wall=HOUR)
+            files = self.leftovers()
+            self.assertNotIn(UNCHECKED, self.clean().output)
+            self.assert_deleted(*files)

@@ -1,4 +1,5 @@
 /* The limits and the stored form of store/runs.h. tests/rpc/test_runs.py checks what is recorded. */
+#include "store/former_directories.h"
 #include "store/quota.h"
 #include "store/runs.h"
 #include "tests/lib/hf_test.h"
@@ -199,4 +200,39 @@ HF_TEST(runs, a_record_is_stored_as_the_format_page_states)
     cr_assert_eq(entry.value.size, sizeof expected - 1);
     cr_assert_arr_eq(entry.value.data, expected, sizeof expected - 1);
     hf_keyspace_unref(ks);
+}
+
+static void deploy(unsigned number)
+{
+    const struct hf_cluster_ref ref = {SESSION};
+    const struct hf_session_id sid = {{(uint8_t)number}};
+    struct hf_cluster_info cluster = {0};
+    struct hf_error err = {0};
+
+    snprintf(cluster.checkpoint_dir, sizeof cluster.checkpoint_dir, "/cp%u", number);
+    hf_txn_init(&txn);
+    cr_assert_eq(
+        hf_catalog_session_open((struct hf_edit){ks, &ref, NULL, &txn, &err}, sid,
+                                &(struct hf_session_info){.opened_ms = ++wall_ms}, &cluster),
+        HF_OK);
+    apply();
+}
+
+Test(runs, former_directories_are_bounded_and_last_as_long_as_the_cluster_or_its_runs)
+{
+    for (unsigned number = 1; number <= 3 * HF_FORMER_DIRECTORIES_MAX; number++)
+        deploy(number);
+    wall_ms += 2 * HF_RUNS_DAYS_MAX * DAY_MS;
+    trim(HF_RUNS_BYTES_MAX);
+    cr_assert_eq(count_below("/runs/directories/"), HF_FORMER_DIRECTORIES_MAX + 1);
+    run(SESSION, 1, NULL, false, HF_RUN_FINISHED);
+    hf_txn_init(&txn);
+    hf_txn_delete(&txn, SESSION);
+    apply();
+    trim(HF_RUNS_BYTES_MAX);
+    cr_assert_eq(count_below("/runs/directories/"), HF_FORMER_DIRECTORIES_MAX + 1);
+    wall_ms += 2 * HF_RUNS_DAYS_MAX * DAY_MS;
+    trim(HF_RUNS_BYTES_MAX);
+    trim(HF_RUNS_BYTES_MAX);
+    cr_assert_eq(count_below("/runs/"), 0);
 }

@@ -471,7 +471,7 @@ HF_TEST(values, a_deletion_is_a_discarded_quarantine_with_a_marker)
     begin();
     hf_txn_init(&txn);
     put(CLUSTER "/trashed/" TRASH, stored_deletion);
-    apply(hf_catalog_deletion_undo(EDIT, TRASH, &quarantined));
+    apply(hf_catalog_deletion_undo(EDIT, TRASH, 0, &quarantined));
     check(CLUSTER, "abcd");
     check(CLUSTER "/owner", "ef");
 

@@ -1,0 +1,89 @@
+#include "store/former_directories.h"
+
+#include "store/runs_parts.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#define DIRECTORIES HF_RUNS "directories/"
+
+static const struct hf_field fields[] = {HF_FIELD(U64, struct hf_former_directory, until_ms),
+                                         HF_FIELD(REST, struct hf_former_directory, uri),
+                                         {0}};
+
+static struct hf_key key_of(const struct hf_cluster_ref *ref, struct hf_bytes uri)
+{
+    return hf_key_of(hf_runs_key(DIRECTORIES, ref->path, "").text, "%016" PRIx64,
+                     hf_runs_name_hash(uri));
+}
+
+static void put(const struct hf_cluster_ref *ref, struct hf_former_directory entry,
+                struct hf_txn *txn)
+{
+    hf_value_put(txn, key_of(ref, entry.uri).text, fields, &entry, hf_nobody);
+}
+
+void hf_former_directories_walk(struct hf_walk *walk, struct hf_keyspace ks,
+                                const struct hf_cluster_ref *ref)
+{
+    hf_walk_init(walk, ks, hf_runs_key(DIRECTORIES, ref->path, "").text, "");
+}
+
+bool hf_former_directories_next(struct hf_walk *walk, struct hf_former_directory *out)
+{
+    while (hf_walk_step(walk)) {
+        if (hf_value_read(walk->entry.value, fields, out))
+            return true;
+    }
+    return false;
+}
+
+static void make_room(struct hf_keyspace ks, const struct hf_cluster_ref *ref, struct hf_bytes uri,
+                      struct hf_txn *txn)
+{
+    struct hf_former_directory oldest = {.until_ms = UINT64_MAX};
+    struct hf_former_directory each;
+    struct hf_walk walk;
+    size_t others = 0;
+
+    for (hf_former_directories_walk(&walk, ks, ref); hf_former_directories_next(&walk, &each);) {
+        if (each.uri.size == 0 || hf_bytes_equal(each.uri, uri))
+            continue;
+        others++;
+        oldest = each.until_ms < oldest.until_ms ? each : oldest;
+    }
+    if (others < HF_FORMER_DIRECTORIES_MAX)
+        return;
+    hf_txn_delete(txn, key_of(ref, oldest.uri).text);
+    put(ref, (struct hf_former_directory){.until_ms = oldest.until_ms}, txn);
+}
+
+void hf_former_directories_add(struct hf_keyspace ks, const struct hf_cluster_ref *ref,
+                               const char *next, uint64_t wall_ms, struct hf_txn *txn)
+{
+    struct hf_cluster_info known;
+
+    if (!hf_cluster_get(ks, ref, &known) || known.checkpoint_dir[0] == '\0' ||
+        strcmp(known.checkpoint_dir, next) == 0)
+        return;
+    const struct hf_bytes uri = HF_BYTES_OF_STRING(known.checkpoint_dir);
+    make_room(ks, ref, uri, txn);
+    put(ref, (struct hf_former_directory){wall_ms, uri}, txn);
+}
+
+bool hf_former_directory_has_expired(struct hf_keyspace ks, struct hf_bytes key)
+{
+    const size_t from = strlen(DIRECTORIES);
+    const size_t to = hf_runs_parent(key).size;
+    struct hf_cluster_info info;
+    struct hf_cluster_ref ref;
+
+    if (!hf_bytes_start_with(key, HF_BYTES_OF_STRING(DIRECTORIES)) || to <= from)
+        return false;
+    snprintf(ref.path, sizeof ref.path, "/clusters/%.*s", (int)(to - from),
+             (const char *)key.data + from);
+    return !hf_cluster_get(ks, &ref, &info) &&
+           !hf_any_below(ks, hf_runs_key(HF_RUNS_OPEN, ref.path, "").text) &&
+           !hf_any_below(ks, hf_runs_key(HF_RUNS_ENDED, ref.path, "").text);
+}
