@@ -1,6 +1,7 @@
 #include "maintenance/mirror/choice.h"
 
 #include "backends/common/json_buf.h"
+#include "base/mutant.h"
 #include "base/text.h"
 #include "gc/newest.h"
 #include "loop/clock.h"
@@ -10,8 +11,6 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
-
-enum { CLOCK_SKEW_MS = 60 * 1000 };
 
 void hf_mirror_identify(const struct hf_mirror_checkpoint *c, char out[HF_DIGEST_SIZE])
 {
@@ -44,7 +43,7 @@ static void doubt_order(struct hf_mirror_choice *choice, const json_t *found, si
                         const struct hf_mirror_checkpoint *newest, struct hf_error *doubt)
 {
     const json_int_t newest_id = hf_json_int(json_array_get(found, chosen), "id");
-    const uint64_t latest_ms = hf_clock_wall_ms() + CLOCK_SKEW_MS;
+    const uint64_t latest_ms = hf_clock_wall_ms() + HF_CLOCK_SKEW_MS;
     const bool is_future = newest->completed_ms > latest_ms;
     const json_t *entry;
     size_t i;
@@ -112,13 +111,29 @@ void hf_mirror_weigh_higher(struct hf_mirror_choice *choice, struct hf_files_by_
     *chosen = choice->higher;
 }
 
+static bool may_have_several_jobs(const struct hf_mirror_job *job)
+{
+    const char *id = hf_text_or(job->id, "");
+
+    return (hf_job_id_is_fixed(id) || strstr(job->directory, id) == NULL) &&
+           !HF_MUTANT(mirror_takes_jobs_for_a_copy);
+}
+
+/* The lineage assumes that runs follow each other. The checkpoints of jobs that write to one directory at the same
+ * time can resemble a copy of one run, so the one that was written last is never ruled out there. */
 static enum hf_newer weigh(const struct hf_mirror_choice *choice, struct hf_files_by_uri *source,
                            const struct hf_mirror_checkpoint *newest)
 {
     const struct hf_checkpoint_pair pair = {hf_text_or(choice->job->id, ""), listed(newest),
                                             listed(&choice->rival), choice->listed};
 
-    return pair.lower.id < pair.higher.id ? hf_lineage_order(source, &pair) : HF_NEWER_IS_HIGHER;
+    if (pair.lower.id >= pair.higher.id)
+        return HF_NEWER_IS_HIGHER;
+    const enum hf_newer newer = hf_lineage_order(source, &pair);
+    return newer == HF_NEWER_IS_HIGHER && pair.lower.written_ms > pair.higher.written_ms &&
+                   may_have_several_jobs(choice->job)
+               ? HF_NEWER_IS_UNKNOWN
+               : newer;
 }
 
 enum hf_newer hf_mirror_weigh_rival(struct hf_mirror_choice *choice, struct hf_files_by_uri *source,
@@ -136,7 +151,8 @@ enum hf_newer hf_mirror_weigh_rival(struct hf_mirror_choice *choice, struct hf_f
         hf_error_set(doubt, HF_CONFLICT,
                      "%.200s has a lower ID but a _metadata that is not clearly older, so it is "
                      "mirrored too. "
-                     "If the job was started again, it is the newest checkpoint",
+                     "If the job was started again, or another job uses the directory, it is the "
+                     "newest checkpoint",
                      choice->rival.uri);
     return newer;
 }

@@ -9,9 +9,7 @@
 #include <string.h>
 
 /* Between the clocks of the source's storage and the mirror's. */
-enum { CLOCK_SKEW_MS = 60 * 60 * 1000 };
-/* Between the clocks of a JobManager and the storage, beyond the time that a copy and a restore take. */
-enum { POINT_SKEW_MS = 60 * 1000 };
+enum { STORAGE_SKEW_MS = 60 * 60 * 1000 };
 /* On average, searches before HF_MIRROR_CLAIMANTS_MS has passed take a hundredth of the time. */
 enum { RENEW_FACTOR = 100 };
 
@@ -209,7 +207,7 @@ enum hf_status hf_mirror_search_check_point(const struct hf_mirror_search *searc
 {
     const char *unread = hf_stored_roots_unread(search->stored);
 
-    if (unread != NULL && hf_mirror_point_time(point) <= search->unread_ms + POINT_SKEW_MS)
+    if (unread != NULL && hf_mirror_point_time(point) <= search->unread_ms + HF_CLOCK_SKEW_MS)
         return hf_error_set(err, HF_UNAVAILABLE, "%s", unread);
     json_auto_t *paths = hf_stored_roots_awaited(search->stored);
     if (paths == NULL || json_object_update(paths, hf_stored_roots_retained(search->stored)) != 0)
@@ -231,7 +229,7 @@ struct hf_need hf_mirror_search_find(const struct hf_mirror_search *search,
         return (struct hf_need){HF_NEED_UNKNOWN, NULL, "the path of a file is too long"};
     const struct hf_need need = hf_stored_roots_find(search->stored, series->uri, path, NULL);
     return need.kind == HF_NOT_NEEDED && search->unread_ms != 0 &&
-                   file->modified_ms <= search->unread_ms + CLOCK_SKEW_MS
+                   file->modified_ms <= search->unread_ms + STORAGE_SKEW_MS
                ? (struct hf_need){HF_NEED_UNKNOWN, &unread, search->unread.text}
                : need;
 }

@@ -17,8 +17,6 @@ enum {
     ATTEMPTS_KEPT = 2,
     /* An attempt that wrote its record after its deletion would look like a claim. */
     UNRECORDED_MS = 60 * 60 * 1000,
-    /* A bucket's times are whole seconds. */
-    BUCKET_TIME_MS = 1000,
     /* The checkpoints before a submission may include one that was still being copied, and one whose deletion waited. */
     SUBMISSION_MARGIN = 2,
 };
@@ -226,17 +224,20 @@ static uint64_t end_of_wait(struct hf_store_gap period)
     return period.until_ms + (age_ms / HF_STORED_LOST_JOB_MS + 1) * HF_STORED_LOST_JOB_MS;
 }
 
-/* Keeps the restore points that had not expired when the period began, and that existed when it ended. */
+/* Keeps the restore points that had not expired when the period began, and that existed when it ended. The
+ * period is by another clock, which may be ahead or behind. */
 static void spare_for_submission(void *arg, struct hf_store_gap period)
 {
     const struct sparing *sparing = arg;
     const struct hf_mirror_series *s = sparing->cleaning->series;
+    const uint64_t skew_ms = HF_MUTANT(mirror_trusts_clocks) ? 0 : HF_CLOCK_SKEW_MS;
     struct newer newer = {.digest = ""};
 
     for (size_t i = s->point_count; i-- > 0;) {
         const uint64_t ms = hf_mirror_point_time(&s->points[i]);
-        const bool existed = ms > period.from_ms ? ms <= period.until_ms + BUCKET_TIME_MS
-                                                 : !has_expired(s, i, &sparing->retention, &newer);
+        const bool existed = ms + skew_ms > period.from_ms
+                                 ? ms <= period.until_ms + skew_ms
+                                 : !has_expired(s, i, &sparing->retention, &newer);
         if (existed && sparing->is_expired[i] && s->points[i].is_visible) {
             sparing->is_expired[i] = false;
             postpone(sparing->cleaning, end_of_wait(period));

@@ -674,6 +674,30 @@ class JobsFromMirrors(MirrorScenario):
             self.assertEqual(f"job {JOB_B} of cluster standby" in self.prepare(*line).output, not starts)
             self.assertEqual(self.numbers_outside(), [6])
 
+    def test_a_restore_point_remains_if_the_clock_of_a_waiting_jobs_storage_differs(self):
+        """The job starts from the fifth checkpoint. They are five seconds apart."""
+        for skew in -50, 50:
+            self.reset()
+            for number in range(1, 31):
+                self.clock.advance(wall=4)
+                point = self.mirrored(number)
+                if number == 5:
+                    needed, jar = point, self.jar("standby", f"job_{JOB_B}")
+                    os.utime(jar, (self.clock.now() + skew,) * 2)
+            self.assert_intact(needed)
+            self.assertEqual([number for number in self.numbers() if number > 27], [30])
+
+    def test_the_last_checkpoint_of_a_directory_that_jobs_share_is_mirrored(self):
+        """Both jobs were restored from one checkpoint, and the one with the lower IDs has added no state."""
+        for name, in_bucket, expected in ("", False, [6, 8]), ("", True, [6, 8]), ("/" + "0" * 32, False, [6, 8]), ("/" + "0123456789abcdef" * 2, False, [8]):
+            self.reset(in_bucket=in_bucket)
+            directory = self.cp1 + name
+            shared = self.state_file(f"{directory}/shared")
+            for number in 8, 6:
+                self.complete(number, shared, job=directory)
+            self.prepare(*self.line())
+            self.assertEqual(sorted(self.numbers()), expected, self.explain(name))
+
     def test_a_mirrors_directory_remains_for_an_unlisted_job_that_has_only_jars(self):
         series = os.path.dirname(self.mirrored(1))
         self.storage.snapshot()
