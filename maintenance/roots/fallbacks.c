@@ -11,7 +11,6 @@
 #include "maintenance/storage/denial.h"
 #include "maintenance/storage/files_folder.h"
 #include "maintenance/storage/mounts.h"
-#include "store/former_directories.h"
 #include "loop/clock.h"
 
 #include <stdio.h>
@@ -259,8 +258,8 @@ static void take_place(struct hf_fallbacks *f, const json_t *place,
             out->keeps = true;
             snprintf(out->unread, sizeof out->unread,
                      "an earlier checkpoint directory of cluster %.100s: the daemon records only "
-                     "the last %d",
-                     q->cluster, HF_FORMER_DIRECTORIES_MAX);
+                     "the latest ones",
+                     q->cluster);
         }
         return;
     }
