@@ -48,6 +48,13 @@ static void doubt_order(struct hf_mirror_choice *choice, const json_t *found, si
     const json_t *entry;
     size_t i;
 
+    if (!choice->is_daemon && hf_text_or(choice->job->id, NULL) == NULL &&
+        json_array_size(found) > 1)
+        hf_error_set(doubt, HF_CONFLICT,
+                     "%.200s has no job ID, so its checkpoints are taken for those of one job, and "
+                     "only the newest is mirrored. To check that, name the HA service of each job "
+                     "that writes there",
+                     choice->job->directory);
     if (is_future)
         hf_error_set(doubt, HF_CONFLICT,
                      "%.200s is dated in the future, so it hides later checkpoints; delete it or "

@@ -81,6 +81,13 @@ class Mirrors(Base):
         code, _, errors = self.run_cli("mirror", self.dir, self.to)
         self.assertTrue(code == 8 and "chk-500 is dated in the future" in errors, errors)
 
+    def test_a_directory_that_may_have_several_jobs_is_reported(self):
+        for directory, numbers, is_reported in ("one", [7], False), ("several", [2, 7], True), (JOB, [2, 7], False):
+            for number in numbers:
+                self.dated(number, 2 * HOUR // number ** 2, self.top / directory)
+            code, _, errors = self.run_cli("mirror", self.top / directory, self.to)
+            self.assertEqual((code, "no job ID" in errors), (0, is_reported), errors)
+
     def test_both_checkpoints_of_an_uncertain_order_are_copied(self):
         self.dated(3, 60)
         self.dated(1, 30)
