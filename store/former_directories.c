@@ -1,14 +1,17 @@
 #include "store/former_directories.h"
 
+#include "base/uri.h"
 #include "store/runs_parts.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
+#define CLUSTERS "/clusters/"
 #define DIRECTORIES HF_RUNS "directories/"
 
 static const struct hf_field fields[] = {HF_FIELD(U64, struct hf_former_directory, until_ms),
+                                         HF_FIELD(BYTES, struct hf_former_directory, storage_dir),
                                          HF_FIELD(REST, struct hf_former_directory, uri),
                                          {0}};
 
@@ -56,7 +59,10 @@ static void make_room(struct hf_keyspace ks, const struct hf_cluster_ref *ref, s
     if (others < HF_FORMER_DIRECTORIES_MAX)
         return;
     hf_txn_delete(txn, key_of(ref, oldest.uri).text);
-    put(ref, (struct hf_former_directory){.until_ms = oldest.until_ms}, txn);
+    put(ref,
+        (struct hf_former_directory){.until_ms = oldest.until_ms,
+                                     .storage_dir = oldest.storage_dir},
+        txn);
 }
 
 void hf_former_directories_add(struct hf_keyspace ks, const struct hf_cluster_ref *ref,
@@ -69,7 +75,77 @@ void hf_former_directories_add(struct hf_keyspace ks, const struct hf_cluster_re
         return;
     const struct hf_bytes uri = HF_BYTES_OF_STRING(known.checkpoint_dir);
     make_room(ks, ref, uri, txn);
-    put(ref, (struct hf_former_directory){wall_ms, uri}, txn);
+    put(ref, (struct hf_former_directory){wall_ms, HF_BYTES_OF_STRING(known.storage_dir), uri},
+        txn);
+}
+
+static bool is_same_uri(struct hf_bytes uri, const char *other)
+{
+    char text[sizeof((struct hf_cluster_info){0}).storage_dir];
+    char canonical[2][3 * sizeof text];
+
+    return hf_bytes_text(uri, text, sizeof text) &&
+           hf_uri_canonical(text, canonical[0], sizeof canonical[0]) &&
+           hf_uri_canonical(other, canonical[1], sizeof canonical[1]) &&
+           strcmp(canonical[0], canonical[1]) == 0;
+}
+
+static uint64_t until_ms_of(struct hf_former_directory other, const struct hf_cluster_info *own)
+{
+    return is_same_uri(other.storage_dir, own->storage_dir) &&
+                   !is_same_uri(other.uri, own->checkpoint_dir)
+               ? other.until_ms
+               : 0;
+}
+
+static uint64_t namesake_ms(struct hf_keyspace ks, const struct hf_cluster_ref *namesake,
+                            const struct hf_cluster_info *own, uint64_t wall_ms)
+{
+    struct hf_former_directory each;
+    struct hf_cluster_info info;
+    struct hf_walk walk;
+    uint64_t latest_ms = 0;
+
+    if (hf_cluster_get(ks, namesake, &info) && info.checkpoint_dir[0] != '\0')
+        latest_ms =
+            until_ms_of((struct hf_former_directory){wall_ms, HF_BYTES_OF_STRING(info.storage_dir),
+                                                     HF_BYTES_OF_STRING(info.checkpoint_dir)},
+                        own);
+    for (hf_former_directories_walk(&walk, ks, namesake);
+         hf_former_directories_next(&walk, &each);) {
+        const uint64_t ms = until_ms_of(each, own);
+        latest_ms = ms > latest_ms ? ms : latest_ms;
+    }
+    return latest_ms;
+}
+
+uint64_t hf_former_directories_hidden_ms(struct hf_keyspace ks, const struct hf_cluster_ref *ref,
+                                         bool (*fits)(const char *patterns,
+                                                      const char *cluster_path),
+                                         const char *patterns, uint64_t wall_ms)
+{
+    static const char *const prefixes[] = {CLUSTERS, DIRECTORIES};
+    struct hf_cluster_ref namesake;
+    struct hf_cluster_info own;
+    struct hf_walk walk;
+    uint64_t latest_ms = 0;
+
+    if (!hf_cluster_get(ks, ref, &own))
+        return 0;
+    for (size_t i = 0; i < HF_COUNT_OF(prefixes); i++) {
+        for (hf_walk_init(&walk, ks, prefixes[i], ""); hf_walk_step(&walk);) {
+            const int size = (int)strcspn(walk.rest, "/");
+            snprintf(namesake.path, sizeof namesake.path, CLUSTERS "%.*s%s", size, walk.rest,
+                     strrchr(ref->path, '/'));
+            const uint64_t ms =
+                fits(patterns, namesake.path) ? 0 : namesake_ms(ks, &namesake, &own, wall_ms);
+            latest_ms = ms > latest_ms ? ms : latest_ms;
+            /* '0' follows '/' in ASCII, so this skips the namespace. */
+            const struct hf_key next = hf_key_of(prefixes[i], "%.*s0", size, walk.rest);
+            hf_keyspace_seek(&walk.iter, ks, HF_BYTES_OF_STRING(next.text));
+        }
+    }
+    return latest_ms;
 }
 
 bool hf_former_directory_has_expired(struct hf_keyspace ks, struct hf_bytes key)
@@ -81,7 +157,7 @@ bool hf_former_directory_has_expired(struct hf_keyspace ks, struct hf_bytes key)
 
     if (!hf_bytes_start_with(key, HF_BYTES_OF_STRING(DIRECTORIES)) || to <= from)
         return false;
-    snprintf(ref.path, sizeof ref.path, "/clusters/%.*s", (int)(to - from),
+    snprintf(ref.path, sizeof ref.path, CLUSTERS "%.*s", (int)(to - from),
              (const char *)key.data + from);
     return !hf_cluster_get(ks, &ref, &info) &&
            !hf_any_below(ks, hf_runs_key(HF_RUNS_OPEN, ref.path, "").text) &&

@@ -647,7 +647,8 @@ static void check_fallback(struct hf_retirement *r, struct hf_fallbacks *fallbac
     } else if (found.keeps && !r->is_unclaimed) {
         snprintf(why, sizeof why,
                  "not checked: " HF_FALLBACK_UNREAD
-                 ". Make it readable here, or add --unclaimed if no other daemon has the job",
+                 ". Undo this deletion, and repeat it where that is readable, or with --unclaimed "
+                 "if no other daemon has the job",
                  found.unread);
     } else {
         if (found.unread[0] != '\0' && r->not_checked[0] == '\0')

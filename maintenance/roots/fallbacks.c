@@ -34,7 +34,7 @@ static json_t *member_of(json_t **object, const char *key)
 
 /* ---------------------------------------------------------------------------- the directories */
 
-/* `until_ms` is 0 unless it is a former checkpoint directory. Only that may be unknown (""). */
+/* `until_ms` is when the cluster ceased to use the directory, or 0. Only a former one may be unknown (""). */
 static void add_place(struct hf_fallbacks *f, const char *id, const char *ns, const char *job,
                       const char *uri, enum role role, json_int_t until_ms)
 {
@@ -52,12 +52,13 @@ static void add_place(struct hf_fallbacks *f, const char *id, const char *ns, co
 }
 
 static void add_snapshot(struct hf_fallbacks *f, const char *id, const char *ns, const char *job,
-                         const char *snapshot, enum role role)
+                         const char *snapshot, enum role role, json_int_t until_ms)
 {
     char directory[HF_GC_FILES_PATH_MAX];
 
     hf_fallback_parent(snapshot, directory);
-    add_place(f, id, ns, job, directory, role, 0);
+    if (directory[0] != '\0')
+        add_place(f, id, ns, job, directory, role, until_ms);
 }
 
 static void add_former_directories(struct hf_fallbacks *f, const char *id, const char *ns,
@@ -101,14 +102,15 @@ void hf_fallbacks_add_run(struct hf_fallbacks *f, const json_t *run)
     const char *ns = hf_json_text(run, "namespace");
     const char *job = hf_json_text(run, "job_id");
     const char *last = hf_json_text(json_object_get(run, "last_checkpoint"), "path");
+    const json_int_t ended_ms = hf_json_int(run, "ended_at");
 
     if (strcmp(hf_json_text(run, "ha"), "holdfast") != 0)
         return;
     add_former_directories(f, id, ns, run);
     add_start(f, id, job, hf_json_int(run, "started_at"));
-    add_snapshot(f, id, ns, job, last, HAS_STATE);
+    add_snapshot(f, id, ns, job, last, HAS_STATE, ended_ms);
     add_snapshot(f, id, ns, job, hf_json_text(run, "restored_from"),
-                 last[0] == '\0' ? HAS_STATE : FORMER_START);
+                 last[0] == '\0' ? HAS_STATE : FORMER_START, ended_ms);
 }
 
 void hf_fallbacks_add_roots(struct hf_fallbacks *f, const struct hf_roots *roots)
@@ -121,7 +123,7 @@ void hf_fallbacks_add_roots(struct hf_fallbacks *f, const struct hf_roots *roots
             continue;
         hf_location_parent(cluster, cluster);
         hf_location_parent(cluster, cluster);
-        add_snapshot(f, hf_location_name(cluster), "", "", root->uri, HAS_STATE);
+        add_snapshot(f, hf_location_name(cluster), "", "", root->uri, HAS_STATE, 0);
     }
 }
 
@@ -256,10 +258,11 @@ static void take_place(struct hf_fallbacks *f, const json_t *place,
     if (directory[0] == '\0') {
         if (!out->keeps && !precedes(f, place, q)) {
             out->keeps = true;
-            snprintf(out->unread, sizeof out->unread,
-                     "an earlier checkpoint directory of cluster %.100s: the daemon records only "
-                     "the latest ones",
-                     q->cluster);
+            snprintf(
+                out->unread, sizeof out->unread,
+                "a checkpoint directory of cluster %.100s that the daemon does not show: it is too "
+                "old, or your token does not cover a namespace that has used this cluster ID",
+                q->cluster);
         }
         return;
     }

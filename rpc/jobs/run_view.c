@@ -134,15 +134,23 @@ static json_t *yarn_json(struct hf_keyspace ks, const struct hf_cluster_ref *ref
     return yarn;
 }
 
-json_t *hf_former_directories_json(struct hf_keyspace ks, const struct hf_cluster_ref *ref)
+static void former_directory_add(json_t *all, struct hf_bytes uri, uint64_t until_ms)
+{
+    json_array_append_new(
+        all, json_pack("{s:o, s:I}", "uri", hf_json_bytes(uri), "until", (json_int_t)until_ms));
+}
+
+json_t *hf_former_directories_json(struct hf_keyspace ks, const struct hf_cluster_ref *ref,
+                                   uint64_t hidden_ms)
 {
     json_auto_t *all = json_array();
     struct hf_former_directory each;
     struct hf_walk walk;
 
     for (hf_former_directories_walk(&walk, ks, ref); hf_former_directories_next(&walk, &each);)
-        json_array_append_new(all, json_pack("{s:o, s:I}", "uri", hf_json_bytes(each.uri), "until",
-                                             (json_int_t)each.until_ms));
+        former_directory_add(all, each.uri, each.until_ms);
+    if (hidden_ms != 0)
+        former_directory_add(all, (struct hf_bytes){0}, hidden_ms);
     return json_array_size(all) > 0 ? json_incref(all) : NULL;
 }
 
@@ -176,5 +184,5 @@ json_t *hf_run_json(struct hf_service *service, struct hf_keyspace ks,
         hf_json_bytes(run->flink_version), "yarn", yarn_json(ks, ref, run), "has_triggered",
         run->source == HF_RUN_OF_PLUGIN ? json_boolean(run->attempts_from != 0) : NULL,
         "former_checkpoint_dirs",
-        hf_cluster_get(ks, ref, &info) ? NULL : hf_former_directories_json(ks, ref));
+        hf_cluster_get(ks, ref, &info) ? NULL : hf_former_directories_json(ks, ref, 0));
 }

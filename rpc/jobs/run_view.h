@@ -12,8 +12,10 @@ bool hf_run_job_exists(struct hf_service *service, struct hf_keyspace ks,
 void hf_run_name_get(struct hf_service *service, struct hf_keyspace ks,
                      const struct hf_cluster_ref *ref, const struct hf_job_run *run,
                      char out[HF_JOB_NAME_SIZE]);
-/* New reference: the member `former_checkpoint_dirs` of a cluster. NULL: it has none. */
-json_t *hf_former_directories_json(struct hf_keyspace ks, const struct hf_cluster_ref *ref);
+/* New reference: the member `former_checkpoint_dirs` of a cluster. NULL: it has none. `hidden_ms` is a result of
+ * hf_former_directories_hidden_ms. */
+json_t *hf_former_directories_json(struct hf_keyspace ks, const struct hf_cluster_ref *ref,
+                                   uint64_t hidden_ms);
 /* New reference: the run as docs/reference/http-api.md describes it. */
 json_t *hf_run_json(struct hf_service *service, struct hf_keyspace ks,
                     const struct hf_cluster_ref *ref, const struct hf_job_run *run);

@@ -14,6 +14,8 @@
 #include "store/catalog_deletion.h"
 #include "store/clusters.h"
 #include "rpc/jobs/run_view.h"
+#include "rpc/patterns.h"
+#include "store/former_directories.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -125,6 +127,11 @@ static json_t *cluster_json(struct hf_call *call, struct hf_keyspace ks,
     bool owned = hf_cluster_owner_get(ks, ref, &owner);
     while (hf_former_next(ks, ref, former_id, &former))
         quarantines++;
+    const uint64_t hidden_ms =
+        strcmp(call->who.clusters, "*") == 0
+            ? 0
+            : hf_former_directories_hidden_ms(ks, ref, hf_clusters_fit_path, call->who.clusters,
+                                              call->service->ops->wall_ms(call->service));
     return json_pack(
         "{s:s, s:s, s:s, s:s, s:s, s:I, s:s?, s:s?, s:I, s:I, s:I, s:I, s:I, s:s?, s:s?, s:I, s:s, "
         "s:s?, s:o, s:o*}",
@@ -139,7 +146,7 @@ static json_t *cluster_json(struct hf_call *call, struct hf_keyspace ks,
         (json_int_t)quarantines, "ha", "holdfast", "deleted",
         hf_cluster_is_deleted(ks, ref, trash_id) ? trash_id : NULL, "workload_scanned",
         hf_workload_scanned_on_plugin(ks, call->service->config, ref), "former_checkpoint_dirs",
-        hf_former_directories_json(ks, ref));
+        hf_former_directories_json(ks, ref, hidden_ms));
 }
 
 /* The JobManager that leads a cluster. NULL: there is none. */

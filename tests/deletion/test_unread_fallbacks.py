@@ -3,6 +3,7 @@ import itertools
 import os
 import re
 import shutil
+from pathlib import Path
 
 from tests.deletion import flink_format
 from tests.deletion.clock import DAY, HOUR
@@ -235,3 +236,38 @@ class UnreadFallbacks(WithRecorder):
             files = self.leftovers()
             self.assertNotIn(UNCHECKED, self.clean().output)
             self.assert_deleted(*files)
+
+    def test_the_unread_directory_of_an_ended_run_keeps_no_later_file(self):
+        job = PluginJob(self, "blue", JOB_A, self.cp1)
+        job.complete(1)
+        job.cancel()
+        shutil.rmtree(self.cp1)
+        self.lead("blue", "file:" + self.volumes(1)[0])
+        self.clock.advance(wall=HOUR)
+        files = self.leftovers()
+        self.clean()
+        self.assert_deleted(*files)
+
+    def test_a_directory_of_a_namesake_that_the_token_does_not_cover_counts_as_unread(self):
+        self.addCleanup(setattr, self.daemon, "token", "")
+        for case in "registered", "forgotten", "other storageDir", "same directory":
+            self.daemon.token = ""
+            self.sandbox.reset({}, in_bucket=True)
+            old, new = self.volumes(2)
+            files = self.leftovers()
+            self.lead("blue", "file:" + old, "s3://bkt/other" if case == "other storageDir" else None).close()
+            if case == "forgotten":
+                self.submit_with_jar().cancel()
+                self.lead("blue", "file:" + old).close()
+                self.prepare("clusters", "delete", "blue", "--yes")
+                self.expire_trash()
+                self.daemon.run_timers(HOUR, rounds=2)
+                self.assertEqual(self.daemon.get("/v1/clusters")["clusters"], [])
+            self.lead("team/blue", "file:" + (old if case == "same directory" else new))
+            access, token = Path(self.sandbox.work, "access"), Path(self.sandbox.work, "team.token")
+            access.write_text("ops admin * token ops-token-0123456789\nteam admin team/* token team-token-0123456789\n", "utf-8")
+            token.write_text("team-token-0123456789", "utf-8")
+            self.daemon.token = "ops-token-0123456789"
+            self.sandbox.restart_daemon({"security.access-file": str(access)})
+            output = self.clean("--token-file", str(token)).output
+            self.assertEqual(([os.path.exists(each) for each in files], old in output), ([case in ("registered", "forgotten")] * 2, False), self.explain(case))
