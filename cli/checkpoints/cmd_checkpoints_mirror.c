@@ -194,6 +194,7 @@ static int mirror_jobs(struct mirroring *m, json_t *entries)
 
     for (size_t i = 0; i < m->jobs.count; i++) {
         struct hf_cli_mirrored *one = &m->jobs.at[i];
+        hf_cli_mirror_job_check(&m->jobs, i);
         const struct hf_mirror_job job = hf_cli_mirror_job(&m->jobs, i);
         one->outcome.status = hf_mirror_run(m->mirror, &job, &one->state, &one->outcome);
         hf_cli_progress_end(&m->progress);

@@ -6,9 +6,12 @@
 #include "cli/common/ha_sources.h"
 #include "cli/common/roots.h"
 #include "maintenance/roots/locations.h"
+#include "maintenance/selection/selection.h"
 
 /* A source may list a new job only after its directory has appeared. */
 enum { NAMES_MS = 5 * 60 * 1000 };
+/* Flink writes a _metadata before it adds the checkpoint to the HA metadata. */
+enum { COMMIT_MS = 1000 };
 
 #define REMEDY "Give each job its own checkpoint directory"
 
@@ -96,12 +99,65 @@ static void read_names(struct hf_cli_mirror_jobs *jobs)
     }
 }
 
+/* The time of the last of the `found` checkpoints, if it follows the listed job's newest one among them. Otherwise 0. */
+static uint64_t unlisted_ms(const json_t *names, const json_t *found)
+{
+    const char *newest = hf_location_name(hf_json_text(names, "newest"));
+    json_int_t listed_ms = 0;
+    json_int_t last_ms = 0;
+    const json_t *each;
+    size_t i;
+
+    json_array_foreach(found, i, each)
+    {
+        const json_int_t ms = hf_json_int(each, "written_ms");
+        if (strcmp(hf_location_name(hf_json_text(each, "path")), newest) == 0)
+            listed_ms = ms;
+        last_ms = ms > last_ms ? ms : last_ms;
+    }
+    return listed_ms != 0 && last_ms > listed_ms && json_object_get(names, "also") == NULL
+               ? (uint64_t)last_ms
+               : 0;
+}
+
+/* The sources are read after the listing, so they have each checkpoint of the job that it shows, or a later one. */
+void hf_cli_mirror_job_check(struct hf_cli_mirror_jobs *jobs, size_t index)
+{
+    struct hf_cli_mirrored *job = &jobs->at[index];
+    json_auto_t *found = json_array();
+    uint64_t ms = 0;
+
+    if (job->id[0] == '\0' && names_of(jobs, index) != NULL &&
+        !HF_MUTANT(mirror_trusts_listed_job) &&
+        hf_checkpoints_in(jobs->places, job->directory, "chk-", found, &(struct hf_error){0}) ==
+            HF_OK)
+        ms = unlisted_ms(names_of(jobs, index), found);
+    for (unsigned round = 0; round < 2 && ms != 0 && ms != job->foreign_ms; round++) {
+        uv_sleep(round * COMMIT_MS);
+        read_names(jobs);
+        ms = unlisted_ms(names_of(jobs, index), found);
+    }
+    job->foreign_ms = ms;
+}
+
+static bool is_contested(const json_t *names)
+{
+    return json_object_get(names, "is_contested") != NULL && json_object_get(names, "also") != NULL;
+}
+
 enum hf_status hf_cli_mirror_job_require_sole(const struct hf_cli_mirror_jobs *jobs, size_t index,
                                               struct hf_error *err)
 {
     const json_t *names = names_of(jobs, index);
 
-    if (json_object_get(names, "is_contested") == NULL || json_object_get(names, "also") == NULL)
+    if (jobs->at[index].foreign_ms != 0)
+        return hf_error_set(err, HF_UNAVAILABLE,
+                            "the last checkpoint in %.150s is not one of job %.32s of %.100s, "
+                            "which uses that directory, so the "
+                            "newest restore point may be of another job. " REMEDY,
+                            jobs->at[index].directory, hf_json_text(names, "id"),
+                            hf_json_text(names, "cluster"));
+    if (!is_contested(names))
         return HF_OK;
     return hf_error_set(
         err, HF_UNAVAILABLE,
@@ -113,11 +169,13 @@ struct hf_mirror_job hf_cli_mirror_job(const struct hf_cli_mirror_jobs *jobs, si
 {
     const json_t *names = names_of(jobs, index);
     const char *cluster = jobs->cli->opt.cluster_id;
+    const bool has_several_jobs = is_contested(names) || jobs->at[index].foreign_ms != 0;
 
-    if (json_object_get(names, "also") != NULL)
+    if (has_several_jobs || json_object_get(names, "also") != NULL)
         names = NULL;
     return (struct hf_mirror_job){.directory = jobs->at[index].directory,
                                   .owner = cluster,
+                                  .has_several_jobs = has_several_jobs,
                                   .id = hf_text_or(jobs->at[index].id, hf_json_text(names, "id")),
                                   .name = hf_json_text(names, "name"),
                                   .cluster = hf_text_or(cluster, hf_json_text(names, "cluster")),

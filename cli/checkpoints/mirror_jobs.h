@@ -14,6 +14,8 @@ struct hf_cli_mirrored {
     /* The hash of the problem that was last reported. */
     uint64_t reported;
     bool has_doubted;
+    /* The time of the directory's last checkpoint, if that is not of the job that the sources list there. Otherwise 0. */
+    uint64_t foreign_ms;
 };
 
 /* Set `cli`, `places` and `from`, and zero the rest. */
@@ -34,9 +36,12 @@ struct hf_cli_mirror_jobs {
 /* Searches the directory again. A job that is still there keeps its state. */
 HF_MUST_USE enum hf_status hf_cli_mirror_jobs_find(struct hf_cli_mirror_jobs *jobs,
                                                    struct hf_error *err);
-/* Valid until the next search. */
+/* Call before the job is mirrored. Sets its `foreign_ms`, for which it may read the HA sources again. */
+void hf_cli_mirror_job_check(struct hf_cli_mirror_jobs *jobs, size_t index);
+/* Valid until the next search or check. */
 struct hf_mirror_job hf_cli_mirror_job(const struct hf_cli_mirror_jobs *jobs, size_t index);
-/* HF_UNAVAILABLE: the HA sources list several jobs with different checkpoints in that directory. */
+/* HF_UNAVAILABLE: the HA sources list several jobs with different checkpoints in that directory, or one job
+ * that has not written the last checkpoint there. */
 HF_MUST_USE enum hf_status hf_cli_mirror_job_require_sole(const struct hf_cli_mirror_jobs *jobs,
                                                           size_t index, struct hf_error *err);
 /* The roots of the HA sources, and the checkpoints of the jobs, which may have been restored from

@@ -19,6 +19,9 @@ static const char *state_name(const struct hf_mirror_point *point)
 
 static const char *warning_of(const struct hf_mirror_series *s, const struct hf_mirror_point *point)
 {
+    if (json_is_true(json_object_get(json_object_get(point->record, "job"), "is_ambiguous")))
+        return "several jobs wrote to the original directory, and this checkpoint may be of any of "
+               "them";
     for (size_t i = 0; i < s->file_count; i++) {
         if (s->files[i].is_claimed && hf_mirror_point_has(point, i))
             return "a job has claimed another restore point, and may delete files that this one "

@@ -451,6 +451,13 @@ static json_t *names_of(const struct run *r)
     json_t *names = json_object();
 
     json_object_update(names, hf_mirror_series_names(&r->series));
+    json_object_del(names, "is_ambiguous");
+    if (job->has_several_jobs) {
+        for (size_t i = 0; i < HF_COUNT_OF(texts); i++)
+            json_object_del(names, texts[i][0]);
+        json_object_del(names, "resource");
+        json_object_set_new(names, "is_ambiguous", json_true());
+    }
     for (size_t i = 0; i < HF_COUNT_OF(texts); i++) {
         if (hf_text_or(texts[i][1], NULL) != NULL)
             json_object_set_new(names, texts[i][0], json_string(texts[i][1]));

@@ -87,6 +87,8 @@ struct hf_mirror_job {
     const char *flink_version;
     /* {kind, namespace, name} of the FlinkDeployment or FlinkSessionJob. */
     const json_t *resource;
+    /* The checkpoint may be of any of several jobs, so no previous value stays. */
+    bool has_several_jobs;
     /* A listing ignores the checkpoints that were written later. 0: none is ignored. */
     uint64_t until_ms;
     /* No further call is expected, so no cleanup waits for the roots. */

@@ -698,6 +698,22 @@ class JobsFromMirrors(MirrorScenario):
             self.prepare(*self.line())
             self.assertEqual(sorted(self.numbers()), expected, self.explain(name))
 
+    def test_a_checkpoint_of_another_job_does_not_get_the_name_of_the_listed_one(self):
+        def mirror():
+            code = self.holdfast(*self.line(), *self.zookeeper.options).code
+            return code, JOB_A in self.holdfast("checkpoints", "restore-advice", "--folder", self.uri(self.to)).output
+
+        for number in 2, 9:
+            self.reset()
+            self.store_job(self.zookeeper, "blue", JOB_A, self.complete(4, job=self.cp1))
+            self.assertEqual(mirror(), (0, True))
+            self.clock.advance(wall=8)
+            self.complete(number, job=self.cp1)
+            self.assertEqual(mirror(), (8, False))
+            self.clock.advance(wall=HOUR)
+            self.store_job(self.zookeeper, "blue", JOB_A, self.complete(5, job=self.cp1))
+            self.assertEqual(mirror(), (0, True))
+
     def test_a_mirrors_directory_remains_for_an_unlisted_job_that_has_only_jars(self):
         series = os.path.dirname(self.mirrored(1))
         self.storage.snapshot()
