@@ -31,6 +31,9 @@ static enum hf_status open_store(struct hf_cli *cli, const char *folder, bool is
 {
     char uri[HF_GC_FILES_PATH_MAX];
 
+    if (folder[0] != '/' && strchr(folder, ':') == NULL)
+        return hf_error_set(err, HF_INVALID, "'%.300s' is neither an absolute path nor a URI",
+                            folder);
     snprintf(runs->folder, sizeof runs->folder, "%s", folder);
     enum hf_status status =
         is_job ? hf_gc_path(uri, err, "%s", folder) : hf_gc_path_in(uri, err, folder, "x");

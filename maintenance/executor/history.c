@@ -11,6 +11,7 @@
 #include "maintenance/executor/purge_fallbacks.h"
 #include "maintenance/executor/retirement_note.h"
 #include "maintenance/executor/trash_directories.h"
+#include "maintenance/roots/locations.h"
 #include "maintenance/storage/concurrent.h"
 #include "maintenance/storage/denial.h"
 #include "maintenance/storage/files_folder.h"
@@ -676,6 +677,8 @@ struct need_check {
     struct hf_stored_waiting waiting;
     /* The time of the oldest snapshot in the run, once `has_waiting` is set. */
     uint64_t oldest_ms;
+    /* The first shared file whose checkpoint may be awaited in another run. Any other cause is reported before it. */
+    struct hf_gc_held awaited;
 };
 
 /* A retention with --unclaimed, or of version 0.8.0, moves a snapshot to the trash although a job may be waiting to start from it.
@@ -696,6 +699,60 @@ static const struct hf_stored_waiting *awaiting_job(struct need_check *c,
     return c->waiting.submitted_ms != 0 && entry->modified_ms <= c->waiting.submitted_ms
                ? &c->waiting
                : NULL;
+}
+
+static bool is_awaited(const struct hf_recheck *recheck, const char *path, uint64_t modified_ms,
+                       struct hf_stored_waiting *out)
+{
+    static const char *const parts[] = {"/shared/", "/taskowned/", "/dstl/"};
+    char directory[HF_GC_FILES_PATH_MAX];
+    const char *end = NULL;
+
+    for (size_t i = 0; i < HF_COUNT_OF(parts); i++) {
+        for (const char *at = path; (at = strstr(at, parts[i])) != NULL; at++)
+            end = end == NULL || at > end ? at : end;
+    }
+    if (end == NULL || recheck->stored == NULL || HF_MUTANT(purge_ignores_files_of_awaited_trash))
+        return false;
+    snprintf(directory, sizeof directory, "%.*s", (int)(end - path), path);
+    *out = hf_stored_roots_awaiting_undo(recheck->stored, hf_location_name(directory));
+    return out->submitted_ms != 0 && modified_ms <= out->submitted_ms;
+}
+
+static void hold(const struct need_check *c, const char *path, struct hf_gc_held *held)
+{
+    snprintf(held->id, sizeof held->id, "%s", c->walk->run.id);
+    snprintf(held->path, sizeof held->path, "%.*s", (int)sizeof held->path - 1, path);
+}
+
+static void explain_waiting(const struct hf_stored_waiting *waiting, struct hf_gc_held *held)
+{
+    snprintf(
+        held->why, sizeof held->why,
+        "%.300s, or run `holdfast gc purge` with --unclaimed if no such job uses this snapshot",
+        waiting->text);
+}
+
+/* Only the run's own check omits the jobs that had ended before the run. */
+static enum hf_status note_awaited(struct need_check *c, const struct hf_recheck *recheck,
+                                   const struct hf_gc_plan_entry *entry, const char *path,
+                                   const char *trash)
+{
+    struct hf_stored_waiting waiting;
+    struct hf_gc_entry found;
+    struct hf_need need;
+
+    if (c->awaited.count > 0 || c->purging->purge->is_unclaimed ||
+        !is_awaited(recheck, path, entry->modified_ms, &waiting))
+        return HF_OK;
+    enum hf_status status = hf_recheck_file(&c->own, path, &need, c->walk->err);
+    if (status != HF_OK || !is_awaited(&c->own, path, entry->modified_ms, &waiting) ||
+        exists(c->walk, path, &found, &status) || !exists(c->walk, trash, &found, &status))
+        return status;
+    c->awaited.count = 1;
+    hold(c, path, &c->awaited);
+    explain_waiting(&waiting, &c->awaited);
+    return HF_OK;
 }
 
 /* HF_EXISTS: a root needs the file or may need it, and only the trash has it. The run may have read
@@ -729,25 +786,24 @@ static enum hf_status check_not_needed(void *arg, const struct hf_gc_plan_entry 
         status == HF_OK && need.kind == HF_NOT_NEEDED ? awaiting_job(c, recheck, entry) : NULL;
     if (status == HF_OK && need.root == NULL)
         status = hf_purge_check_fallbacks(p->purge, c->walk->run.id, path, recorded, c->walk->err);
-    if (status != HF_OK || (need.root == NULL && waiting == NULL && recorded[0] == '\0') ||
+    if (status == HF_OK)
+        status = hf_gc_store_trash(root, head->inside, c->walk->run.id, entry->path, trash,
+                                   c->walk->err);
+    if (status != HF_OK ||
         (need.kind == HF_NEED_UNKNOWN && HF_MUTANT(purge_ignores_unreadable_roots)))
         return status;
-    status =
-        hf_gc_store_trash(root, head->inside, c->walk->run.id, entry->path, trash, c->walk->err);
+    if (need.root == NULL && waiting == NULL && recorded[0] == '\0')
+        return note_awaited(c, recheck, entry, path, trash);
     if (exists(c->walk, path, &found, &status) || !exists(c->walk, trash, &found, &status))
         return status;
     struct hf_gc_held *held = need.kind == HF_NEEDED ? &p->purge->needed : &p->purge->unknown;
     if (held->count++ == 0) {
-        snprintf(held->id, sizeof held->id, "%s", c->walk->run.id);
-        snprintf(held->path, sizeof held->path, "%.*s", (int)sizeof held->path - 1, path);
+        hold(c, path, held);
         const size_t used = strlen(hf_need_text(&need, held->why, sizeof held->why));
         if (recorded[0] != '\0')
             snprintf(held->why, sizeof held->why, "%s", recorded);
         else if (waiting != NULL)
-            snprintf(held->why, sizeof held->why,
-                     "%.300s, or run `holdfast gc purge` with --unclaimed if no such job uses this "
-                     "snapshot",
-                     waiting->text);
+            explain_waiting(waiting, held);
         else if (need.kind == HF_NEEDED && strcmp(need.root->source, HF_SOURCE_STORAGE) == 0 &&
                  need.root->cluster[0] != '\0')
             snprintf(held->why + used, sizeof held->why - used,
@@ -783,6 +839,11 @@ static enum hf_status check_trash_not_needed(struct purging *p, struct walk *w)
     if (status == HF_OK)
         status =
             hf_gc_plan_read(p->store, w->run.id, &w->run.head, check_not_needed, &check, w->err);
+    if (status == HF_OK && check.awaited.count > 0) {
+        if (p->purge->unknown.count++ == 0)
+            p->purge->unknown = check.awaited;
+        status = HF_EXISTS;
+    }
     if (status == HF_OK && p->purge->not_checked[0] == '\0')
         snprintf(p->purge->not_checked, sizeof p->purge->not_checked, "%s",
                  hf_recheck_not_checked(p->is_shared_too_large ? &check.own : &p->shared));

@@ -1,5 +1,6 @@
 #include "maintenance/roots/listed_starts.h"
 
+#include "backends/common/json_buf.h"
 #include "base/memory.h"
 #include "base/mutant.h"
 #include "base/text.h"
@@ -16,8 +17,8 @@ struct hf_listed_starts {
     struct hf_roots roots;
     /* The first local directory that is cleaned; "": none. */
     char cleaned[HF_GC_FILES_PATH_MAX];
-    /* NULL until it is asked for. */
-    json_t *found;
+    /* NULL until they are asked for. The second is {name of a job's directory: {restore path in it: [index of a root]}}. */
+    json_t *found, *by_directory;
 };
 
 struct hf_listed_starts *hf_listed_starts_new(struct hf_files_by_uri *storages,
@@ -36,6 +37,7 @@ void hf_listed_starts_free(struct hf_listed_starts *s)
         return;
     hf_roots_release(&s->roots);
     json_decref(s->found);
+    json_decref(s->by_directory);
     hf_free(s);
 }
 
@@ -43,7 +45,8 @@ void hf_listed_starts_take(struct hf_listed_starts *s, const struct hf_roots *ro
 {
     hf_roots_release(&s->roots);
     json_decref(s->found);
-    s->found = NULL;
+    json_decref(s->by_directory);
+    s->found = s->by_directory = NULL;
     for (const struct hf_root *root = roots->at; root < roots->at + roots->count; root++) {
         if (root->kind != HF_ROOT_BORROWER && root->cluster[0] != '\0')
             hf_roots_add(&s->roots, root);
@@ -102,33 +105,21 @@ static bool is_doubtful(const struct hf_listed_starts *s, const char *snapshot)
             (is_on_root_file_system(snapshot) && !is_on_root_file_system(s->cleaned)));
 }
 
-/* A resource on Kubernetes names its first restore path for as long as it exists, and its job ID changes. */
-static bool is_declared_by_resource(const struct hf_root *root)
-{
-    return root->kind == HF_ROOT_CHECKPOINT && strcmp(root->source, "kubernetes") == 0;
-}
-
-static bool is_of_same_job(const struct hf_root *start, const struct hf_root *other)
-{
-    return strcmp(other->cluster, start->cluster) == 0 &&
-           (is_declared_by_resource(start) || strcmp(other->job, start->job) == 0);
-}
-
-/* Flink lists the restored snapshot as a checkpoint too. A declared checkpoint can be of an earlier run. */
+/* Flink lists the restored snapshot as a checkpoint too. A declared checkpoint can be of an earlier run, and a
+ * resource does not resume from a quarantine or the trash. */
 static bool has_later_state(const struct hf_listed_starts *s, struct hf_root_reader *r,
                             const struct hf_root *start, const char *snapshot)
 {
+    const bool is_resource = hf_root_is_of_resource(start);
     char other[HF_GC_FILES_PATH_MAX];
 
-    if (start->is_next_start)
-        return false;
+    if (is_resource && start->start != HF_START_FIRST)
+        return start->start == HF_START_NEVER;
     for (const struct hf_root *root = s->roots.at; root < s->roots.at + s->roots.count; root++) {
-        const bool is_retained = hf_root_has_checkpoint(root) && root->state != HF_ROOT_DECLARED;
-        if (has_snapshot(root) && is_of_same_job(start, root) &&
-            (is_retained || is_declared_by_resource(start)) &&
-            snapshot_of(r, root, other, &(bool){false}) &&
-            (is_retained ? strcmp(other, snapshot) != 0
-                         : other[0] != '\0' && !hf_ha_pointer_is_unknown(other)))
+        if (has_snapshot(root) && hf_root_has_checkpoint(root) &&
+            (is_resource ? root->state == HF_ROOT_ACTIVE : root->state != HF_ROOT_DECLARED) &&
+            hf_root_shares_job(start, root) && snapshot_of(r, root, other, &(bool){false}) &&
+            strcmp(other, snapshot) != 0)
             return true;
     }
     return false;
@@ -146,7 +137,7 @@ static bool is_own_checkpoint(const struct hf_listed_starts *s, const struct hf_
         return false;
     hf_location_parent(home, home);
     for (const struct hf_root *root = s->roots.at; root < s->roots.at + s->roots.count; root++) {
-        if (root->kind == HF_ROOT_WRITER && is_of_same_job(start, root) &&
+        if (root->kind == HF_ROOT_WRITER && hf_root_shares_job(start, root) &&
             hf_location_spell(HF_BYTES_OF_STRING(root->uri), written) &&
             strcmp(hf_location_name(written), start->job) == 0 && hf_path_is_below(written, home))
             return true;
@@ -178,8 +169,8 @@ static uint64_t submission_ms(const struct hf_listed_starts *s, const struct hf_
                    ? entry.modified_ms
                    : 0;
     for (const struct hf_root *root = s->roots.at; root < s->roots.at + s->roots.count; root++) {
-        if (root->kind == HF_ROOT_FILES && !is_declared_by_resource(start) &&
-            is_of_same_job(start, root) && strstr(root->uri, "/blob/job_") != NULL &&
+        if (root->kind == HF_ROOT_FILES && !hf_root_is_of_resource(start) &&
+            hf_root_shares_job(start, root) && strstr(root->uri, "/blob/job_") != NULL &&
             (hf_files_by_uri_find(s->options.storages, root->uri, &files, path, &ignored) !=
                  HF_OK ||
              files->ops->list(files, path, false, raise_time, &ms, &ignored) != HF_OK))
@@ -197,6 +188,31 @@ static void add_start(struct hf_listed_starts *s, const char *cluster, const cha
                             (json_int_t)ms));
 }
 
+struct reading {
+    struct hf_root_reader reader;
+    struct hf_reference_cache *own;
+    const struct hf_confinement *confinement;
+};
+
+/* Without memory, `reader.index` is NULL. */
+static struct reading reading_begin(const struct hf_listed_starts *s)
+{
+    struct hf_reference_cache *own = s->options.cache == NULL ? hf_reference_cache_new() : NULL;
+
+    return (struct reading){{.options = &s->options,
+                             .index = hf_reference_index_new(&s->options),
+                             .cache = own != NULL ? own : s->options.cache},
+                            own,
+                            hf_confinement_set(NULL)};
+}
+
+static void reading_end(const struct reading *reading)
+{
+    hf_confinement_set(reading->confinement);
+    hf_references_free(reading->reader.index);
+    hf_reference_cache_free(reading->own);
+}
+
 const json_t *hf_listed_starts_find(struct hf_listed_starts *s)
 {
     char snapshot[HF_GC_FILES_PATH_MAX];
@@ -204,26 +220,91 @@ const json_t *hf_listed_starts_find(struct hf_listed_starts *s)
     if (s->found != NULL || s->cleaned[0] == '\0' || HF_MUTANT(listed_starts_are_trusted))
         return s->found;
     s->found = json_array();
-    struct hf_reference_cache *own = s->options.cache == NULL ? hf_reference_cache_new() : NULL;
-    struct hf_root_reader r = {.options = &s->options,
-                               .index = hf_reference_index_new(&s->options),
-                               .cache = own != NULL ? own : s->options.cache};
-    const struct hf_confinement *confinement = hf_confinement_set(NULL);
+    struct reading reading = reading_begin(s);
+    struct hf_root_reader *r = &reading.reader;
 
-    if (r.index == NULL || s->roots.incomplete.status != HF_OK)
+    if (r->index == NULL || s->roots.incomplete.status != HF_OK)
         add_start(s, "", "", "a path that was not read for lack of memory", 0);
-    for (size_t i = 0; r.index != NULL && i < s->roots.count; i++) {
+    for (size_t i = 0; r->index != NULL && i < s->roots.count; i++) {
         const struct hf_root *root = &s->roots.at[i];
         bool is_linked;
-        if (may_be_start(root) && snapshot_of(&r, root, snapshot, &is_linked) &&
+        if (may_be_start(root) && snapshot_of(r, root, snapshot, &is_linked) &&
             (is_linked || is_doubtful(s, snapshot)) && !is_own_checkpoint(s, root, snapshot) &&
-            !has_later_state(s, &r, root, snapshot))
+            !has_later_state(s, r, root, snapshot))
             add_start(s, root->cluster, root->job,
                       is_linked && root->kind != HF_ROOT_HANDLE ? root->uri : snapshot,
                       submission_ms(s, root));
     }
-    hf_confinement_set(confinement);
-    hf_references_free(r.index);
-    hf_reference_cache_free(own);
+    reading_end(&reading);
     return s->found;
+}
+
+/* ---------------------------------------------------------------------------- missing checkpoints */
+
+/* False: no memory. */
+static bool index_by_directory(struct hf_listed_starts *s)
+{
+    char snapshot[HF_GC_FILES_PATH_MAX];
+    char parent[HF_GC_FILES_PATH_MAX];
+    struct reading reading = reading_begin(s);
+    json_auto_t *all = json_object();
+    bool is_complete = reading.reader.index != NULL && all != NULL;
+
+    for (size_t i = 0; is_complete && i < s->roots.count; i++) {
+        const struct hf_root *root = &s->roots.at[i];
+        if (!has_snapshot(root) || hf_root_has_checkpoint(root) ||
+            !snapshot_of(&reading.reader, root, snapshot, &(bool){false}) ||
+            !hf_root_is_checkpoint_name(hf_location_name(snapshot)))
+            continue;
+        hf_location_parent(snapshot, parent);
+        json_t *paths = hf_json_member(all, hf_location_name(parent));
+        if (json_object_get(paths, snapshot) == NULL)
+            json_object_set_new_nocheck(paths, snapshot, json_array());
+        is_complete = json_array_append_new(json_object_get(paths, snapshot),
+                                            json_integer((json_int_t)i)) == 0;
+    }
+    reading_end(&reading);
+    s->by_directory = is_complete ? json_incref(all) : NULL;
+    return is_complete;
+}
+
+/* A missing directory cannot be told from one that is not mounted, so each failure counts. */
+static bool is_awaited_and_missing(const struct hf_listed_starts *s, const char *snapshot,
+                                   const json_t *indexes)
+{
+    char metadata[HF_GC_FILES_PATH_MAX];
+    struct reading reading = reading_begin(s);
+    struct hf_gc_entry entry;
+    bool is_awaited = reading.reader.index == NULL;
+
+    for (size_t i = 0; !is_awaited && i < json_array_size(indexes); i++)
+        is_awaited = !has_later_state(s, &reading.reader,
+                                      &s->roots.at[json_integer_value(json_array_get(indexes, i))],
+                                      snapshot);
+    const bool result = is_awaited &&
+                        hf_gc_path_in(metadata, NULL, snapshot, "_metadata") == HF_OK &&
+                        hf_files_by_uri_look(s->options.storages, metadata, &entry, NULL) != HF_OK;
+    reading_end(&reading);
+    return result;
+}
+
+const char *hf_listed_starts_missing(struct hf_listed_starts *s, const char *directory_name)
+{
+    const char *snapshot;
+    json_t *indexes;
+    void *next;
+
+    if (s->by_directory == NULL && !index_by_directory(s))
+        return "a path that was not read for lack of memory";
+    json_t *paths = json_object_get(s->by_directory, directory_name);
+    json_object_foreach_safe(paths, next, snapshot, indexes)
+    {
+        /* An empty list marks a result that is known. */
+        if (json_array_size(indexes) == 0 || is_awaited_and_missing(s, snapshot, indexes)) {
+            json_array_clear(indexes);
+            return snapshot;
+        }
+        json_object_del(paths, snapshot);
+    }
+    return NULL;
 }

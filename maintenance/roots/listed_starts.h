@@ -1,5 +1,5 @@
 /* maintenance/roots/listed_starts.h: the jobs that a source lists, and whose restore path does not show here which snapshot
- * it is (ha_pointers.h). Their roots protect nothing then. Private to this directory. */
+ * it is (ha_pointers.h), or is missing. Their roots protect nothing then. Private to this directory. */
 #ifndef HF_MAINTENANCE_ROOTS_LISTED_STARTS_H
 #define HF_MAINTENANCE_ROOTS_LISTED_STARTS_H
 
@@ -20,5 +20,9 @@ void hf_listed_starts_cover(struct hf_listed_starts *starts, const char *uri);
 /* Returns a list of {cluster, job, path, ms} for the jobs without a checkpoint of their own. `ms` is no earlier than the
  * submission, or 0 if that time is unknown. The result is borrowed. Blocks. */
 const json_t *hf_listed_starts_find(struct hf_listed_starts *starts);
+
+/* The restore path of a job without a checkpoint of its own, if that is a missing checkpoint in a directory of this name.
+ * NULL: there is none. The result is borrowed. Blocks. */
+const char *hf_listed_starts_missing(struct hf_listed_starts *starts, const char *directory_name);
 
 #endif

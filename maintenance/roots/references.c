@@ -372,6 +372,20 @@ static void make_room(struct hf_files_by_uri *storages, struct sharing *sharing)
     sharing->busy++;
 }
 
+/* The checkpoints of a resource's job can be listed by another source, and then show which files it uses. */
+static bool is_superseded(const struct hf_roots *roots, const struct hf_root *root)
+{
+    if (!hf_root_is_of_resource(root) || root->state != HF_ROOT_DECLARED ||
+        root->start == HF_START_NEXT || HF_MUTANT(references_keep_superseded_start))
+        return false;
+    for (const struct hf_root *other = roots->at; other < roots->at + roots->count; other++) {
+        if (other->state == HF_ROOT_ACTIVE && hf_root_has_checkpoint(other) &&
+            hf_root_shares_job(root, other))
+            return true;
+    }
+    return false;
+}
+
 static enum hf_status read_job(struct hf_root_reader *r, const struct hf_roots *roots,
                                struct job *job, struct sharing *sharing)
 {
@@ -400,8 +414,12 @@ static enum hf_status read_job(struct hf_root_reader *r, const struct hf_roots *
     }
     for (size_t i = 0; i < job->count; i++) {
         make_room(options->storages, sharing);
-        if (job->items[i].outcome != HF_ROOT_READ)
-            settle(r, job, &job->items[i]);
+        struct item *item = &job->items[i];
+        if (item->outcome == HF_ROOT_READ)
+            continue;
+        item->root.self_contained |=
+            is_superseded(options->all_roots != NULL ? options->all_roots : roots, &item->root);
+        settle(r, job, item);
     }
     if (job->latest == 0)
         read_writers(r, job);

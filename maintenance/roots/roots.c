@@ -1,6 +1,7 @@
 #include "maintenance/roots/roots.h"
 
 #include "backends/common/json_buf.h"
+#include "gc/newest.h"
 #include "base/memory.h"
 #include "base/yarn.h"
 #include "loop/background.h"
@@ -42,6 +43,22 @@ void hf_roots_add(struct hf_roots *roots, const struct hf_root *root)
         next += length;
     }
     roots->at[roots->count++] = copy;
+}
+
+bool hf_root_is_of_resource(const struct hf_root *root)
+{
+    return root->kind == HF_ROOT_CHECKPOINT && strcmp(root->source, "kubernetes") == 0;
+}
+
+/* A resource does not show under which namespace its cluster is registered, but a random job ID is unique. */
+bool hf_root_shares_job(const struct hf_root *root, const struct hf_root *other)
+{
+    const bool is_resource = hf_root_is_of_resource(root);
+    const bool has_job = strcmp(other->job, root->job) == 0;
+
+    return (is_resource && has_job && !hf_job_id_is_fixed(root->job)) ||
+           (strcmp(other->cluster, root->cluster) == 0 &&
+            (has_job || (is_resource && root->job[0] == '\0')));
 }
 
 const char *hf_root_application(const struct hf_root *root)

@@ -82,8 +82,14 @@ struct hf_root {
      * known the job since its submission, and the job neither claimed a restore path nor had a
      * checkpoint elsewhere. If such a root cannot be read, only its own directory is affected. */
     bool self_contained;
-    /* The operator starts the job from this path next, whatever other state its cluster has. */
-    bool is_next_start;
+    /* Of a path that a resource on Kubernetes declares: when its job starts from the path. */
+    enum hf_root_start {
+        HF_START_NEVER,
+        /* Unless the job has a checkpoint of its own. With `job` "", any job of the cluster counts. */
+        HF_START_FIRST,
+        /* Whatever checkpoints the cluster has. */
+        HF_START_NEXT,
+    } start;
     /* Teams share the daemon, and the cluster's YARN application has not confirmed the cluster. */
     bool is_unverified;
     /* With the plugin's HF_ROOT_WRITER: the cluster has a leader. Older daemons do not report that. */
@@ -100,6 +106,11 @@ static inline bool hf_root_has_checkpoint(const struct hf_root *root)
 {
     return root->checkpoint != 0 || root->is_checkpoint_zero;
 }
+
+/* Whether a resource on Kubernetes declares the path, which it may do long after its job has started. */
+bool hf_root_is_of_resource(const struct hf_root *root);
+/* Whether `other` is of the job that `root` is about. */
+bool hf_root_shares_job(const struct hf_root *root, const struct hf_root *other);
 
 /* The ID of the YARN application that the root belongs to, or "". */
 const char *hf_root_application(const struct hf_root *root);

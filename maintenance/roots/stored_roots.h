@@ -216,6 +216,10 @@ void hf_stored_note_lapse(const struct hf_stored_waiting *waiting, uint64_t writ
 /* Considers the listed jobs, and the other submissions up to `until_ms`. */
 struct hf_stored_waiting hf_stored_roots_waiting(const struct hf_stored_roots *stored,
                                                  uint64_t until_ms);
+/* A checkpoint in the trash keeps no shared file, but a listed job may need it after an undo. Returns such a job for the files of
+ * the job's directory with this name: one with a renamed restore path, or one that starts from a missing checkpoint there. */
+struct hf_stored_waiting hf_stored_roots_awaiting_undo(const struct hf_stored_roots *stored,
+                                                       const char *directory_name);
 /* After a restore of the daemon's store, or with JARs from a gap, a job that the store lacks may use anything from
  * before the daemon's start. Returns until when something that was written at this time is kept for it, or 0. */
 uint64_t hf_stored_roots_kept_until(const struct hf_stored_roots *stored, uint64_t written_ms);

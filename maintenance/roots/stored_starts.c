@@ -228,6 +228,22 @@ struct hf_stored_waiting hf_stored_roots_waiting(const struct hf_stored_roots *s
     return latest;
 }
 
+struct hf_stored_waiting hf_stored_roots_awaiting_undo(const struct hf_stored_roots *stored,
+                                                       const char *directory_name)
+{
+    const char *missing = hf_listed_starts_missing(stored->listed, directory_name);
+    struct hf_stored_waiting waiting = {.submitted_ms = UINT64_MAX};
+    char path[160];
+
+    if (missing == NULL)
+        return hf_stored_roots_waiting(stored, 0);
+    snprintf(waiting.text, sizeof waiting.text,
+             "a job starts from the missing checkpoint %s, which may use that file. Undo the runs "
+             "that removed both, or end the job",
+             hf_text_show(missing, path, sizeof path));
+    return waiting;
+}
+
 void hf_stored_note_lapse(const struct hf_stored_waiting *waiting, uint64_t written_ms,
                           char not_checked[HF_ERROR_TEXT_MAX])
 {

@@ -39,7 +39,7 @@ struct reading {
     /* what was not read, and matters only if no configuration file was */
     char beside[HF_FLINK_UNREAD_MAX + 1];
     bool failed;
-    /* If set, it receives the words with a slash. */
+    /* If set, it receives each word. */
     void (*visit)(void *arg, const char *word);
     void *arg;
     /* If set, this option is read instead of the cluster-ids. */
@@ -175,8 +175,7 @@ static void visit_words(const struct reading *r, const char *text)
         size = strcspn(text, separators);
         if (!hf_variables_expand(&variables, text, size, word, sizeof word))
             snprintf(word, sizeof word, "%.*s", (int)size, text);
-        if (strchr(word, '/') != NULL)
-            r->visit(r->arg, word);
+        r->visit(r->arg, word);
     }
 }
 
@@ -219,16 +218,13 @@ static void take_text(struct reading *r, const char *text, bool is_file)
         take_id(r, found.text, found.size, found.is_flinks || is_file);
 }
 
-/* True when a name ends in these letters, without regard to case and to "-", "_" and ".":
- * "kubernetes.cluster-id" and "FLINK_CFG_HIGH__AVAILABILITY_CLUSTER__ID" are both called
- * "clusterid". */
-static bool is_called(const char *name, const char *letters)
+bool hf_flink_setting_is_called(const char *name, const char *letters)
 {
     size_t left = strlen(letters);
 
     for (size_t i = strlen(name); i > 0 && left > 0; i--) {
         char c = (char)tolower((unsigned char)name[i - 1]);
-        if (strchr("-_.", c) != NULL)
+        if (strchr("-_.:", c) != NULL)
             continue;
         if (c != letters[left - 1])
             return false;
@@ -241,10 +237,12 @@ static bool is_called(const char *name, const char *letters)
  * setting whose key is the name. */
 static void take_pair(struct reading *r, const char *name, const char *value, bool is_file)
 {
-    if (r->option == NULL && is_called(name, "clusterid") && value[0] != '\0')
-        take_id(
-            r, value, strcspn(value, " \t\r\n"),
-            is_called(name, "kubernetesclusterid") || is_called(name, "highavailabilityclusterid"));
+    if (r->option == NULL && hf_flink_setting_is_called(name, "clusterid") && value[0] != '\0')
+        take_id(r, value, strcspn(value, " \t\r\n"),
+                hf_flink_setting_is_called(name, "kubernetesclusterid") ||
+                    hf_flink_setting_is_called(name, "highavailabilityclusterid"));
+    if (r->visit != NULL)
+        r->visit(r->arg, name);
     take_text(r, value, is_file);
 }
 
@@ -319,8 +317,8 @@ static void take_variable(struct reading *r, const json_t *variable)
             r, name,
             field_of(r->pod, hf_json_text(json_object_get(from, "fieldRef"), "fieldPath")));
         /* Only these two names can hold a cluster-id. Other Secrets are keys and passwords. */
-        if (secret != NULL &&
-            (strcmp(name, "FLINK_PROPERTIES") == 0 || is_called(name, "clusterid")))
+        if (secret != NULL && (strcmp(name, "FLINK_PROPERTIES") == 0 ||
+                               hf_flink_setting_is_called(name, "clusterid")))
             note_unread(r, "%.100s is in Secret %.100s, which is not read", name,
                         hf_json_text(secret, "name"));
     }

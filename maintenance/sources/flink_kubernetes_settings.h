@@ -37,8 +37,12 @@ struct hf_flink_ids {
 HF_MUST_USE bool hf_flink_settings_read(struct hf_flink_settings *settings,
                                         const struct hf_flink_pod *pod, struct hf_flink_ids *out);
 
-/* Visits every word with a slash in the pod's settings, with its known variables replaced. False: a
- * ConfigMap that exists could not be read, or no memory. */
+/* Whether a name ends in these letters, regardless of case and punctuation. "kubernetes.cluster-id" and
+ * "FLINK_CFG_HIGH__AVAILABILITY_CLUSTER__ID" both end in "clusterid". */
+bool hf_flink_setting_is_called(const char *name, const char *letters);
+
+/* Visits every word in the pod's settings, with its known variables replaced. The name of a variable precedes its
+ * value. False: a ConfigMap that exists could not be read, or no memory. */
 HF_MUST_USE bool hf_flink_settings_visit(struct hf_flink_settings *settings,
                                          const struct hf_flink_pod *pod,
                                          void (*visit)(void *arg, const char *word), void *arg);

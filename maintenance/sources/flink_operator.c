@@ -3,6 +3,7 @@
 #include "backends/kubernetes/kubernetes_json.h"
 #include "base/mutant.h"
 #include "base/text.h"
+#include "base/uri.h"
 #include "gc/formats/ha_files.h"
 #include "maintenance/mirror/series.h"
 #include "maintenance/sources/flink_workload_paths.h"
@@ -94,27 +95,36 @@ static void add_earlier_spec(const struct listing *l, const json_t *status, cons
     add_spec(l, json_object_get(earlier, "spec"));
 }
 
-static json_int_t nonce_of(const json_t *spec)
+/* The operator restores the job from upgradeSavepointPath, which older versions lack, and at first from the path in the
+ * spec. A new savepointRedeployNonce selects that path again. A job that is suspended, or has no ID yet, is submitted
+ * anew. */
+static void add_start(const struct listing *l, const json_t *spec, const json_t *status)
 {
-    return hf_json_int(json_object_get(spec, "job"), "savepointRedeployNonce");
-}
-
-/* A new savepointRedeployNonce selects initialSavepointPath, and a suspended job resumes from upgradeSavepointPath. */
-static void add_next_start(const struct listing *l, const json_t *spec, const json_t *status)
-{
-    const json_t *job = json_object_get(spec, "job");
-    json_auto_t *last = json_loads(
+    static const char nonce[] = "savepointRedeployNonce";
+    json_auto_t *earlier = json_loads(
         hf_json_text(json_object_get(status, "reconciliationStatus"), "lastReconciledSpec"), 0,
         NULL);
-    const json_t *wrapped = json_object_get(last, "spec");
-    struct listing next = *l;
+    const json_t *wrapped = json_object_get(earlier, "spec");
+    const json_t *reconciled = json_object_get(wrapped != NULL ? wrapped : earlier, "job");
+    const json_t *job = json_object_get(spec, "job");
+    const json_t *job_status = json_object_get(status, "jobStatus");
+    const char *path = hf_text_or(
+        hf_json_text(job_status, "upgradeSavepointPath"),
+        hf_json_text(hf_kube_below(job_status, "savepointInfo", "lastSavepoint"), "location"));
+    const bool is_redeployed =
+        json_is_integer(json_object_get(job, nonce)) &&
+        !json_equal(json_object_get(job, nonce), json_object_get(reconciled, nonce));
+    struct listing start = *l;
 
-    next.root.is_next_start = true;
-    if (nonce_of(spec) != 0 && nonce_of(spec) != nonce_of(wrapped != NULL ? wrapped : last))
-        add_restore_path(&next, hf_json_text(job, "initialSavepointPath"));
-    else if (strcasecmp(hf_json_text(job, "state"), "suspended") == 0)
-        add_restore_path(
-            &next, hf_json_text(json_object_get(status, "jobStatus"), "upgradeSavepointPath"));
+    start.root.start = is_redeployed || l->root.job[0] == '\0' ||
+                               strcasecmp(hf_json_text(job, "state"), "suspended") == 0 ||
+                               strcasecmp(hf_json_text(reconciled, "state"), "suspended") == 0
+                           ? HF_START_NEXT
+                           : HF_START_FIRST;
+    if (is_redeployed || path[0] == '\0')
+        add_spec(&start, spec);
+    else
+        add_restore_path(&start, path);
 }
 
 static void add_status(const struct listing *l, const json_t *status)
@@ -194,7 +204,7 @@ static enum hf_status visit_job(void *arg, json_t *item)
         .source = "kubernetes", .cluster = cluster, .job = hf_observation_is_id(job) ? job : ""};
     add_spec(l, spec);
     add_status(l, status);
-    add_next_start(l, spec, status);
+    add_start(l, spec, status);
     if (l->root.job[0] != '\0' && !has_ended(status))
         add_job(l, id, spec, session[0] != '\0' ? json_object_get(l->sessions, cluster) : spec,
                 strcmp(hf_json_text(status, "lifecycleState"), "SUSPENDED") == 0);
@@ -244,12 +254,21 @@ static bool is_out_of_scope(const struct listing *l, const char *namespace_)
            hf_kubernetes_scope_is_partial(&l->roots->services.kubernetes, "configmaps");
 }
 
-static void on_workload_path(void *arg, const char *path)
+/* Only a link or a mount can give a restore point another name. */
+static void on_workload_path(void *arg, const struct hf_workload_path *found)
 {
-    const struct listing *l = arg;
+    struct listing l = *(const struct listing *)arg;
+    char cluster[NAME_SIZE];
 
-    if (l->workloads == HF_WORKLOAD_ROOTS_ALL || hf_mirror_series_part(path) != NULL)
-        add_restore_path(l, path);
+    l.root.start = found->is_submitted ? HF_START_NEXT : HF_START_FIRST;
+    if (found->cluster_id != NULL) {
+        snprintf(cluster, sizeof cluster, "%.*s/%s", (int)strcspn(l.root.cluster, "/"),
+                 l.root.cluster, found->cluster_id);
+        l.root.cluster = cluster;
+    }
+    if (l.workloads == HF_WORKLOAD_ROOTS_ALL || hf_mirror_series_part(found->path) != NULL ||
+        (found->is_renamed && !hf_uri_is_remote(found->path)))
+        add_restore_path(&l, found->path);
 }
 
 static enum hf_status visit_workload(void *arg, json_t *item)

@@ -1,6 +1,7 @@
 #include "maintenance/sources/flink_workload_paths.h"
 
 #include "backends/kubernetes/kubernetes_json.h"
+#include "base/mutant.h"
 #include "base/text.h"
 #include "gc/files.h"
 #include "gc/paths.h"
@@ -9,9 +10,15 @@
 #include <stdio.h>
 #include <string.h>
 
+enum { KEY_SIZE = 96 };
+
 struct search {
-    void (*visit)(void *arg, const char *path);
-    void *arg;
+    /* {path: is_renamed} */
+    json_t *paths;
+    bool has_failed;
+    /* What the preceding words have shown. `section` is the last YAML key that had nested keys. */
+    char previous[KEY_SIZE], section[KEY_SIZE];
+    bool is_in_flink_command, has_client;
 };
 
 /* "savepoint-", six digits of the job ID, "-" and twelve random digits; "chk-N"; or a mirror's restore point. */
@@ -26,11 +33,40 @@ static bool is_snapshot_name(const char *name)
            hf_gc_chk_parse(HF_BYTES_OF_STRING(name), &id);
 }
 
-/* The word is a path, or KEY=PATH. It may have the punctuation of a shell or of JSON. */
-static void on_word(void *arg, const char *word)
+static bool is_restore_option(const struct search *s, const char *key)
 {
-    const struct search *s = arg;
+    return hf_flink_setting_is_called(key, "fromsavepoint") ||
+           hf_flink_setting_is_called(key, "executionsavepointpath") ||
+           hf_flink_setting_is_called(key, "staterecoverypath") ||
+           (strcmp(key, "-s") == 0 && s->is_in_flink_command) ||
+           (strcmp(key, "path:") == 0 &&
+            (strcmp(s->section, "savepoint:") == 0 || strcmp(s->section, "state-recovery:") == 0));
+}
+
+static bool is_yaml_key(const char *word)
+{
+    return word[0] != '\0' && word[strlen(word) - 1] == ':';
+}
+
+static void note_word(struct search *s, const char *word)
+{
+    const bool is_client = strcmp(word, "run") == 0 || strcmp(word, "run-application") == 0;
+
+    s->has_client |= is_client;
+    if (is_client || strstr(word, "standalone-job") != NULL)
+        s->is_in_flink_command = true;
+    else if (strcmp(word, "ln") == 0 || strcmp(word, "test") == 0 || strcmp(word, "[") == 0)
+        s->is_in_flink_command = false;
+    if (is_yaml_key(word) && is_yaml_key(s->previous))
+        memcpy(s->section, s->previous, sizeof s->section);
+    hf_text_copy(s->previous, sizeof s->previous, word);
+}
+
+/* The word is a path, or KEY=PATH. It may have the punctuation of a shell or of JSON. */
+static void take_path(struct search *s, const char *word)
+{
     const size_t key = strcspn(word, "=/");
+    char option[KEY_SIZE];
     char path[HF_GC_FILES_PATH_MAX];
     size_t size = 0;
 
@@ -47,9 +83,20 @@ static void on_word(void *arg, const char *word)
         *slash = '\0';
         slash = strrchr(path, '/');
     }
-    if (slash != NULL && (path[0] == '/' || strstr(path, ":/") != NULL) &&
-        is_snapshot_name(slash + 1))
-        s->visit(s->arg, path);
+    if (slash == NULL || (path[0] != '/' && strstr(path, ":/") == NULL))
+        return;
+    snprintf(option, sizeof option, "%.*s", (int)key, word);
+    const bool is_renamed = !is_snapshot_name(slash + 1);
+    if (!is_renamed || (is_restore_option(s, word[key] == '=' ? option : s->previous) &&
+                        !HF_MUTANT(workloads_need_snapshot_names)))
+        s->has_failed |= json_object_set_new_nocheck(s->paths, path, json_boolean(is_renamed)) != 0;
+}
+
+static void on_word(void *arg, const char *word)
+{
+    if (strchr(word, '/') != NULL)
+        take_path(arg, word);
+    note_word(arg, word);
 }
 
 static bool may_start_flink(const json_t *value)
@@ -101,7 +148,7 @@ static bool is_redundant(const json_t *workload)
 }
 
 bool hf_flink_workload_paths(struct hf_flink_settings *settings, const json_t *workload,
-                             void (*visit)(void *arg, const char *path), void *arg)
+                             hf_workload_path_visit visit, void *arg)
 {
     const json_t *meta = json_object_get(workload, "metadata");
     const json_t *template = template_of(workload);
@@ -111,5 +158,22 @@ bool hf_flink_workload_paths(struct hf_flink_settings *settings, const json_t *w
 
     if (is_redundant(workload) || !may_start_flink(pod.spec))
         return true;
-    return hf_flink_settings_visit(settings, &pod, on_word, &(struct search){visit, arg});
+    json_auto_t *paths = json_object();
+    struct search s = {.paths = paths};
+    const bool is_read = hf_flink_settings_visit(settings, &pod, on_word, &s) && !s.has_failed;
+    const char *path;
+    json_t *is_renamed;
+
+    json_object_foreach(paths, path, is_renamed)
+    {
+        struct hf_flink_ids ids = {0};
+        const bool has_id = json_is_true(is_renamed) &&
+                            hf_flink_settings_read(settings, &pod, &ids) && ids.is_known &&
+                            json_array_size(ids.ids) > 0;
+        visit(arg, &(struct hf_workload_path){
+                       path, json_is_true(is_renamed), s.has_client,
+                       has_id ? json_string_value(json_array_get(ids.ids, 0)) : NULL});
+        json_decref(ids.ids);
+    }
+    return is_read;
 }

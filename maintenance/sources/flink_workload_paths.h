@@ -6,9 +6,20 @@
 
 #include "maintenance/sources/flink_kubernetes_settings.h"
 
-/* Visits each path that ends in a name that Flink gives to a snapshot, whichever option has it. Reads
- * the ConfigMaps of a workload that mentions Flink. False: one of them could not be read. */
+struct hf_workload_path {
+    const char *path;
+    /* Flink gives no snapshot this name. */
+    bool is_renamed;
+    /* A client submits the job to a cluster that may have other jobs. */
+    bool is_submitted;
+    /* With `is_renamed`: the cluster ID that the workload sets. NULL: it is unknown. */
+    const char *cluster_id;
+};
+typedef void (*hf_workload_path_visit)(void *arg, const struct hf_workload_path *found);
+
+/* Visits each of Flink's restore paths, and each path that ends in a name that Flink gives to a snapshot,
+ * whichever option has it. Reads the ConfigMaps of a workload that mentions Flink. False: one of them could not be read. */
 HF_MUST_USE bool hf_flink_workload_paths(struct hf_flink_settings *settings, const json_t *workload,
-                                         void (*visit)(void *arg, const char *path), void *arg);
+                                         hf_workload_path_visit visit, void *arg);
 
 #endif

@@ -10,9 +10,10 @@
 #include "maintenance/executor/work_dir.h"
 #include "maintenance/roots/roots.h"
 
-#define HF_CLAIM_NOTE                                                                        \
-    "a checkpoint of the job is gone, so another job may have claimed its shared files. If " \
-    "none has, pass --unclaimed to `holdfast gc run JOB_DIRECTORY`"
+#define HF_CLAIM_NOTE                                                                           \
+    "a checkpoint of the job is gone, so another job may have claimed its shared files. If "    \
+    "none has, and none waits to start from that checkpoint, pass --unclaimed to `holdfast gc " \
+    "run JOB_DIRECTORY`"
 
 /* Whether the root is the daemon's record of a job that was restored from this directory. */
 bool hf_claim_is_recorded(const struct hf_root *root, const char *job_uri);

@@ -328,7 +328,7 @@ static enum hf_gc_reason review_on_storage(struct hf_gc_target *target, size_t r
                                        .directories = target->sweep.roots,
                                        .job = target->sweep.settings.job,
                                        .state = target->sweep.settings.state,
-                                       .is_claim_excluded = needs->is_unclaimed,
+                                       .is_unclaimed = needs->is_unclaimed,
                                        .has_recorded_claim = needs->has_recorded_claim,
                                        .kept = needs->kept,
                                        .restored_ms = needs->restored_ms,

@@ -224,7 +224,8 @@ static bool may_be_claimed(struct hf_storage_review *review, size_t root,
     const bool has_checkpoint = review->kept.count > 0;
     const bool is_idle = !is_active(review);
 
-    if (review->is_claim_excluded || !is_claimable(entry) || (!is_idle && reason == HF_GC_RELEASED))
+    if (review->is_expired || review->is_unclaimed || !is_claimable(entry) ||
+        (!is_idle && reason == HF_GC_RELEASED))
         return false;
     if (!has_checkpoint && review->has_recorded_claim)
         return false;
@@ -273,6 +274,27 @@ bool hf_storage_review_finds_claim(struct hf_storage_review *review)
     return claims->unreferenced_ms > claims->removed.checkpoint_ms;
 }
 
+/* A purge keeps a checkpoint from which such a job may start, which is of no use without its shared files. */
+static bool may_be_awaited(struct hf_storage_review *review, const struct hf_gc_entry *entry)
+{
+    if (review->is_unclaimed || !is_claimable(entry) || is_active(review) ||
+        HF_MUTANT(gc_sweeps_files_of_awaited_trash))
+        return false;
+    if (!review->knows_awaited) {
+        review->knows_awaited = true;
+        const uint64_t submitted_ms =
+            hf_stored_roots_awaiting_undo(review->stored, hf_location_name(review->directories[0]))
+                .submitted_ms;
+        if (submitted_ms == 0)
+            return false;
+        (void)hf_removals_find(review->removals, review->files, review->store,
+                               review->directories[0]);
+        if (hf_removals_checkpoint_ms(review->removals, review->files, review->directories[0]) != 0)
+            review->awaited_ms = submitted_ms;
+    }
+    return review->awaited_ms != 0 && entry->modified_ms <= review->awaited_ms;
+}
+
 /* ---------------------------------------------------------------------------- the rules */
 
 enum hf_gc_reason hf_storage_review_file(struct hf_storage_review *review, size_t root,
@@ -294,5 +316,7 @@ enum hf_gc_reason hf_storage_review_file(struct hf_storage_review *review, size_
         return reason;
     if (may_be_in_use(review, entry) || (root == 0 && is_pointed_to(review, entry)))
         return HF_GC_HA_UNEXPLAINED;
-    return may_be_claimed(review, root, entry, reason) ? HF_GC_MAYBE_CLAIMED : reason;
+    return may_be_claimed(review, root, entry, reason) || may_be_awaited(review, entry)
+               ? HF_GC_MAYBE_CLAIMED
+               : reason;
 }

@@ -6,6 +6,7 @@
  * 2. A checkpoint that could not be read may reference it.
  * 3. HA files that no source explains show another job with this ID, which may still write or need it.
  * 4. A checkpoint that the job may have retained is gone, so an unknown job may have claimed it (claims.h).
+ * 5. Holdfast has removed a checkpoint of the job, and a listed job may be waiting for its undo.
  *
  * The caller searches the storage first. A sweep does that at its first unreferenced file, and a survey
  * once for all jobs. */
@@ -26,8 +27,10 @@ struct hf_storage_review {
     /* The job's ID and state. */
     const char *job;
     enum hf_gc_state state;
-    /* Rule 4 does not apply: the job expires, or the user states that there is no claimant. */
-    bool is_claim_excluded;
+    /* Rule 4 does not apply, because the job expires. */
+    bool is_expired;
+    /* Rules 4 and 5 do not apply: the user states that no other job uses the files. */
+    bool is_unclaimed;
     /* The daemon has recorded a job that was restored from this one, and reuses its files. */
     bool has_recorded_claim;
     /* The job is known to have completed no checkpoint after those in `kept`. */
@@ -57,6 +60,9 @@ struct hf_storage_review {
         bool has_restored_trace;
         struct hf_removal removed;
     } claims;
+    bool knows_awaited;
+    /* Rule 5 keeps the files up to this time. 0: none. */
+    uint64_t awaited_ms;
 };
 
 /* Whether a file, given by its path below the job's directory `root`, belongs to a changelog. Flink names

@@ -113,8 +113,8 @@ static void reviewing_init(struct reviewing *r, struct hf_surveying *s, struct h
         .directories = r->directories,
         .job = d->is.job,
         .state = d->planned_state,
-        .is_claim_excluded =
-            (d->is.checkpoint_count > 0 && d->is.is_expired) || s->options->is_unclaimed,
+        .is_expired = d->is.checkpoint_count > 0 && d->is.is_expired,
+        .is_unclaimed = s->options->is_unclaimed,
         .has_recorded_claim = has_recorded_claim(s, d->is.job, r->uri),
         .has_last_checkpoint = d->is.has_last_checkpoint && d->is.checkpoint_count > 0,
         .idle_since_ms = d->is.state == HF_SURVEY_ENDED ? UINT64_MAX : d->idle_since_ms,

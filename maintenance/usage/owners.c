@@ -155,6 +155,7 @@ static enum hf_status place_owner(void *arg, size_t index, struct hf_error *err)
     const struct hf_references_options options = {.storages = s->options->storages,
                                                   .scope = &scope,
                                                   .scope_count = 1,
+                                                  .all_roots = &s->roots,
                                                   .cache = s->cache,
                                                   .go_on = s->options->go_on,
                                                   .arg = s->options->arg,

@@ -2,6 +2,7 @@
 import itertools
 import json
 import os
+import re
 import shutil
 import uuid
 from pathlib import Path
@@ -9,7 +10,7 @@ from pathlib import Path
 from tests.deletion import flink_format
 from tests.deletion.clock import DAY
 from tests.deletion.ha_store import GRAPH, Pointer
-from tests.deletion.scenario import JOB_A, PluginJob
+from tests.deletion.scenario import JOB_A, JOB_B, PluginJob
 from tests.deletion.test_daemon_records import WithRecorder
 from tests.deletion.test_retention import JOB_C, MONTH
 
@@ -131,33 +132,110 @@ class RenamedPaths(WithRecorder):
         self.expire()
         self.assert_intact(used)
 
-    def test_a_resource_of_the_operator_keeps_it_until_its_cluster_has_other_state(self):
-        for state in "none", "checkpoint", "savepoint":
-            self.sandbox.reset({})
-            used, latest = self.savepoints()
-            self.ended(self.cp1, JOB_C)
-            os.makedirs(path := f"{self.sandbox.work}/pod/restore")
-            self.kubernetes.add_flink_deployment("blue", suspended=True)
-            resource = self.kubernetes.api.resources["flinkdeployments", "blue"]
-            resource["spec"]["job"]["initialSavepointPath"] = self.uri(path)
-            if state == "checkpoint":
-                self.store_job(self.kubernetes, "blue", JOB_A, self.checkpoint(f"{self.cp1}/{JOB_A}", 2))
-            elif state == "savepoint":
-                resource["status"]["jobStatus"] = {"upgradeSavepointPath": self.uri(latest)}
-            self.expire()
-            self.assert_intact(used) if state == "none" else self.assert_deleted(used + "/_metadata")
+    def resource(self, path, job=None, reconciled=None, **job_status):
+        self.kubernetes.add_flink_deployment("blue", suspended=False)
+        resource = self.kubernetes.api.resources["flinkdeployments", "blue"]
+        resource["spec"]["job"].update(initialSavepointPath=self.uri(path), **job or {})
+        resource["status"].update(jobStatus={"jobId": JOB_A, **job_status},
+                                  reconciliationStatus={"lastReconciledSpec": json.dumps({"spec": {"job": reconciled or {}}})})
+        return resource
 
-    def test_other_state_does_not_replace_the_next_start_of_a_resource(self):
-        for reconciled_nonce, resumes_from_path, is_kept in (1, False, True), (None, False, True), (2, True, True), (2, False, False):
-            self.sandbox.reset({})
-            used, latest = self.savepoints()
-            self.ended(self.cp1, JOB_C)
+    def renamed(self):
+        """Returns the path, the savepoint behind it, and another savepoint."""
+        self.sandbox.reset({})
+        used, other = self.savepoints()
+        self.ended(self.cp1, JOB_C)
+        os.makedirs(path := f"{self.sandbox.work}/pod/restore")
+        return path, used, other
+
+    def assert_kept(self, snapshot, is_kept, case):
+        self.expire()
+        self.assertEqual(os.path.exists(snapshot + "/_metadata"), is_kept, self.explain(str(case)))
+
+    def test_a_resource_of_the_operator_keeps_it_until_its_job_has_a_checkpoint(self):
+        for case in "none", "own", "other job", "deleted", "unsubmitted", "link":
+            path, used, other = self.renamed()
+            self.resource(path, **{"jobId": None} if case == "unsubmitted" else {})
+            if case == "link":
+                os.rmdir(path)
+                os.symlink(other, path)
+            elif case == "deleted":
+                job = PluginJob(self, "blue", JOB_A, self.cp1)
+                self.commit(job)
+                job.suspend()
+                self.prepare("clusters", "delete", "blue", "--yes")
+            elif case != "none":
+                job = JOB_B if case == "other job" else JOB_A
+                self.store_job(self.kubernetes, "blue", job, self.checkpoint(f"{self.cp1}/{job}", 2))
+            self.assert_kept(used, case != "own", case)
+
+    def test_only_the_path_from_which_the_operator_restores_counts(self):
+        """The job has a checkpoint if its next start does not use it."""
+        nonce, suspended = "savepointRedeployNonce", {"state": "suspended"}
+        for case in ((None, None, "renamed", False, True), (None, None, "other", False, False), (None, None, None, False, False),
+                     ({nonce: 2}, {nonce: 2}, "renamed", False, True), ({nonce: 2}, {nonce: 2}, "other", False, False),
+                     ({nonce: 2}, {nonce: 1}, "other", True, True), ({nonce: 0}, {nonce: None}, "other", True, True),
+                     (suspended, suspended, "renamed", True, True), (None, suspended, "renamed", True, True), (suspended, suspended, "other", True, False)):
+            job, reconciled, upgrade_path, has_checkpoint, is_kept = case
+            path, used, other = self.renamed()
+            self.resource(path, job, reconciled, upgradeSavepointPath=upgrade_path and self.uri(path if upgrade_path == "renamed" else other),
+                          savepointInfo={"lastSavepoint": {"location": self.uri(other)}})
+            if has_checkpoint:
+                self.store_job(self.kubernetes, "blue", JOB_A, self.checkpoint(f"{self.cp1}/{JOB_A}", 2))
+            self.assert_kept(used, is_kept, case)
+
+    def test_a_workload_keeps_it_until_its_cluster_has_a_checkpoint(self):
+        cluster_id = "-Dkubernetes.cluster-id=blue"
+        for case in ((["standalone-job", "--fromSavepoint", "PATH"], "", False, True),
+                     (["sh", "-c", "bin/standalone-job.sh start-foreground -s $SETTING"], "PATH", False, True),
+                     (["standalone-job", "-Dexecution.state-recovery.path=PATH"], "", False, True),
+                     (["standalone-job"], "execution.savepoint.path: PATH", False, True),
+                     (["standalone-job"], "execution:\n  savepoint:\n    ignore-unclaimed-state: true\n    path: PATH", False, True),
+                     (["flink", "run", cluster_id, "-s", "PATH"], "", True, True),
+                     (["standalone-job", cluster_id, "-s", "PATH"], "", True, False),
+                     (["sh", "-c", "ln -s PATH /a; standalone-job.sh -Dstate.savepoints.dir=PATH"], "", False, False)):
+            arguments, setting, has_checkpoint, is_kept = case
+            path, used, _ = self.renamed()
+            self.kubernetes.add_workload("deployments", "orders", {"args": [each.replace("PATH", path) for each in arguments],
+                                                                   "env": [{"name": "SETTING", "value": setting.replace("PATH", path)}]})
+            if has_checkpoint:
+                self.store_job(self.kubernetes, "blue", JOB_A, self.checkpoint(f"{self.cp1}/{JOB_A}", 2))
+            self.assert_kept(used, is_kept, case)
+
+    def test_the_shared_files_of_a_trashed_checkpoint_remain_for_a_waiting_job(self):
+        sources = "--holdfast", *self.kubernetes.options, *self.zookeeper.options
+        for (is_renamed, in_bucket, source), case in itertools.product(((True, False, "holdfast"), (False, False, "zookeeper"), (False, True, "holdfast")), ("retention", "sweep", "purge")):
+            self.sandbox.reset({}, in_bucket=in_bucket)
+            shared = self.state_file(f"{self.cp1}/{JOB_C}/shared")
+            checkpoint = self.checkpoint(f"{self.cp1}/{JOB_C}", 1, [shared])
+            self.storage.snapshot()
+            self.clock.advance(wall=40 * DAY)
+            outputs = [self.prepare("checkpoints", "delete", self.uri(checkpoint), "--ended", *sources, "--apply", "--yes").output]
+            self.assert_exist(shared)
+            if case == "purge":
+                outputs.insert(0, self.expire().output)
+                self.assert_deleted(shared)
             os.makedirs(path := f"{self.sandbox.work}/pod/restore")
-            self.kubernetes.add_flink_deployment("blue", suspended=True)
-            resource = self.kubernetes.api.resources["flinkdeployments", "blue"]
-            resource["spec"]["job"].update(initialSavepointPath=self.uri(path), savepointRedeployNonce=2)
-            resource["status"].update(
-                jobStatus={"upgradeSavepointPath": self.uri(path if resumes_from_path else latest), "savepointInfo": {"lastSavepoint": {"location": self.uri(latest)}}},
-                reconciliationStatus={"lastReconciledSpec": json.dumps({"spec": {"job": {"savepointRedeployNonce": reconciled_nonce}}})})
+            self.later(lambda: self.start(source, path if is_renamed else checkpoint))
+            if case == "retention":
+                self.expire("--delete")
+            elif case == "sweep":
+                self.holdfast("gc", "run", self.uri(os.path.dirname(checkpoint)), *sources, "--apply", "--delete", "--yes")
+            self.holdfast("gc", "purge", "--folder", self.uri(self.storage.root), *sources, "--older-than", "0s", "--yes")
+            for output in outputs:
+                self.holdfast("undo", *re.search("holdfast undo (.*)", output)[1].split(), "--yes")
+            self.assert_intact(checkpoint)
+
+    def test_an_unmounted_restore_path_of_a_resource_keeps_nothing_once_its_job_has_a_checkpoint(self):
+        for kind in "resource", "workload":
+            _, used, _ = self.renamed()
+            path = "/dev/missing/restore"
+            if kind == "resource":
+                self.resource(path)
+            else:
+                self.kubernetes.add_workload("deployments", "orders", {"args": ["standalone-job", "-Dkubernetes.cluster-id=blue", "-s", path]})
             self.expire()
-            self.assert_intact(used) if is_kept else self.assert_deleted(used + "/_metadata")
+            self.assert_intact(used)
+            PluginJob(self, "blue", JOB_A, self.cp1).complete(1)
+            self.assertEqual(self.expire().code, 0, self.explain(kind))
+            self.assert_deleted(used + "/_metadata")
