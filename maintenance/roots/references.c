@@ -249,7 +249,8 @@ static void settle(struct hf_root_reader *r, struct job *job, const struct item 
             return;
     }
     /* A job that has a checkpoint does not go back to its restore path. */
-    if (job->latest != 0 && (root->state == HF_ROOT_DECLARED || is_job_graph(root)))
+    if ((job->latest != 0 || root->is_superseded) &&
+        (root->state == HF_ROOT_DECLARED || is_job_graph(root)))
         return;
     struct hf_root unknown = *root;
     /* Otherwise one storageDir that is absent here would prevent the deletion of any checkpoint. */
@@ -372,20 +373,6 @@ static void make_room(struct hf_files_by_uri *storages, struct sharing *sharing)
     sharing->busy++;
 }
 
-/* The checkpoints of a resource's job can be listed by another source, and then show which files it uses. */
-static bool is_superseded(const struct hf_roots *roots, const struct hf_root *root)
-{
-    if (!hf_root_is_of_resource(root) || root->state != HF_ROOT_DECLARED ||
-        root->start == HF_START_NEXT || HF_MUTANT(references_keep_superseded_start))
-        return false;
-    for (const struct hf_root *other = roots->at; other < roots->at + roots->count; other++) {
-        if (other->state == HF_ROOT_ACTIVE && hf_root_has_checkpoint(other) &&
-            hf_root_shares_job(root, other))
-            return true;
-    }
-    return false;
-}
-
 static enum hf_status read_job(struct hf_root_reader *r, const struct hf_roots *roots,
                                struct job *job, struct sharing *sharing)
 {
@@ -417,8 +404,7 @@ static enum hf_status read_job(struct hf_root_reader *r, const struct hf_roots *
         struct item *item = &job->items[i];
         if (item->outcome == HF_ROOT_READ)
             continue;
-        item->root.self_contained |=
-            is_superseded(options->all_roots != NULL ? options->all_roots : roots, &item->root);
+        hf_root_note_superseded(&item->root, roots);
         settle(r, job, item);
     }
     if (job->latest == 0)

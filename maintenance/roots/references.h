@@ -21,8 +21,6 @@ struct hf_references_options {
      * subdirectories. Only references into them use memory. None: every reference is recorded. */
     const char *const *scope;
     size_t scope_count;
-    /* If the caller reads a part of the roots: all of them. Otherwise NULL. */
-    const struct hf_roots *all_roots;
     /* The caller reads the completed checkpoints in scope[0] itself, as a sweep does. Their
      * directories are still reported as needed, and so are the files in their objects. */
     bool skips_first_scope;

@@ -1,6 +1,7 @@
 #include "maintenance/roots/roots.h"
 
 #include "backends/common/json_buf.h"
+#include "base/mutant.h"
 #include "gc/newest.h"
 #include "base/memory.h"
 #include "base/yarn.h"
@@ -59,6 +60,17 @@ bool hf_root_shares_job(const struct hf_root *root, const struct hf_root *other)
     return (is_resource && has_job && !hf_job_id_is_fixed(root->job)) ||
            (strcmp(other->cluster, root->cluster) == 0 &&
             (has_job || (is_resource && root->job[0] == '\0')));
+}
+
+void hf_root_note_superseded(struct hf_root *root, const struct hf_roots *all)
+{
+    if (!hf_root_is_of_resource(root) || root->start == HF_START_NEXT ||
+        HF_MUTANT(references_keep_superseded_start))
+        return;
+    for (size_t i = 0; i < all->count && !root->is_superseded; i++)
+        root->is_superseded = all->at[i].state == HF_ROOT_ACTIVE &&
+                              hf_root_has_checkpoint(&all->at[i]) &&
+                              hf_root_shares_job(root, &all->at[i]);
 }
 
 const char *hf_root_application(const struct hf_root *root)

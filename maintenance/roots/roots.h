@@ -90,6 +90,8 @@ struct hf_root {
         /* Whatever checkpoints the cluster has. */
         HF_START_NEXT,
     } start;
+    /* Set by hf_root_note_superseded. */
+    bool is_superseded;
     /* Teams share the daemon, and the cluster's YARN application has not confirmed the cluster. */
     bool is_unverified;
     /* With the plugin's HF_ROOT_WRITER: the cluster has a leader. Older daemons do not report that. */
@@ -136,6 +138,9 @@ struct hf_roots {
      * missing. It does not stop a deletion, but every plan shows it as "not checked". */
     char not_checked[HF_ERROR_TEXT_MAX];
 };
+
+/* For a root that cannot be read. Notes whether it is a resource's path whose job has a checkpoint among `all`. */
+void hf_root_note_superseded(struct hf_root *root, const struct hf_roots *all);
 
 /* Loads the current roots of all sources into a zeroed struct. The executor calls it again just
  * before it deletes. A source that cannot be read makes the roots incomplete, or fails the call. */

@@ -155,7 +155,6 @@ static enum hf_status place_owner(void *arg, size_t index, struct hf_error *err)
     const struct hf_references_options options = {.storages = s->options->storages,
                                                   .scope = &scope,
                                                   .scope_count = 1,
-                                                  .all_roots = &s->roots,
                                                   .cache = s->cache,
                                                   .go_on = s->options->go_on,
                                                   .arg = s->options->arg,
@@ -171,6 +170,9 @@ static enum hf_status place_owner(void *arg, size_t index, struct hf_error *err)
         hf_references_unknown(references).kind != HF_NOT_NEEDED ||
         hf_references_not_checked(references)[0] != '\0')
         p.owner->reaches_further = true;
+    /* The sweep of a job reads only some of the roots. */
+    for (size_t i = 0; p.owner->reaches_further && i < p.owner->roots.count; i++)
+        hf_root_note_superseded(&p.owner->roots.at[i], &s->roots);
     hf_references_free(references);
     p.owner->is_surveyed = p.owner->home != NULL || has_directory_of(s, p.owner->roots.at[0].job);
     if (p.owner->is_surveyed)
