@@ -284,7 +284,8 @@ static void purge_clusters(struct hf_purger *p)
         if (!p->walks_clusters || !is_forgotten(p, ks))
             continue;
         snprintf(below, sizeof below, "%s/", p->cluster.path);
-        hf_former_directories_add(ks, &p->cluster, "", p->service->ops->wall_ms(p->service), &txn);
+        hf_former_directories_add(ks, &p->cluster, NULL, p->service->ops->wall_ms(p->service),
+                                  &txn);
         hf_txn_delete(&txn, p->cluster.path);
         hf_txn_delete_prefix(&txn, below);
         hf_log_info("cluster.forgotten",

@@ -1821,7 +1821,7 @@ paths:
                   results: {type: integer}
                   storage_dir: {type: string}
                   checkpoint_dir: {type: string}
-                  former_checkpoint_dirs: {type: array, items: {type: object, required: [uri, until], properties: {uri: {type: string, nullable: true}, until: {type: integer}}}}
+                  former_checkpoint_dirs: {type: array, items: {type: object, required: [uri, until], properties: {uri: {type: string, nullable: true}, storage_dir: {type: string, nullable: true}, until: {type: integer}}}}
                   owner: {type: string, nullable: true}
                   owner_name: {type: string, nullable: true}
                   quarantines: {type: integer}
@@ -1903,7 +1903,7 @@ paths:
                         results: {type: integer}
                         storage_dir: {type: string}
                         checkpoint_dir: {type: string}
-                        former_checkpoint_dirs: {type: array, items: {type: object, required: [uri, until], properties: {uri: {type: string, nullable: true}, until: {type: integer}}}}
+                        former_checkpoint_dirs: {type: array, items: {type: object, required: [uri, until], properties: {uri: {type: string, nullable: true}, storage_dir: {type: string, nullable: true}, until: {type: integer}}}}
                         owner: {type: string, nullable: true}
                         owner_name: {type: string, nullable: true}
                         quarantines: {type: integer}
@@ -2149,7 +2149,7 @@ paths:
                         restored_from: {type: string, nullable: true}
                         previous_job_id: {type: string, nullable: true}
                         checkpoint_dir: {type: string, nullable: true}
-                        former_checkpoint_dirs: {type: array, items: {type: object, required: [uri, until], properties: {uri: {type: string, nullable: true}, until: {type: integer}}}}
+                        former_checkpoint_dirs: {type: array, items: {type: object, required: [uri, until], properties: {uri: {type: string, nullable: true}, storage_dir: {type: string, nullable: true}, until: {type: integer}}}}
                         savepoint_dir: {type: string, nullable: true}
                         flink_version: {type: string, nullable: true}
                         started_at: {type: integer, nullable: true}

@@ -46,7 +46,7 @@ enum hf_status hf_catalog_session_open(struct hf_edit e, struct hf_session_id si
         memcpy(next.storage_dir, known.storage_dir, sizeof next.storage_dir);
     if (registered && next.checkpoint_dir[0] == '\0')
         memcpy(next.checkpoint_dir, known.checkpoint_dir, sizeof next.checkpoint_dir);
-    hf_former_directories_add(e.ks, e.ref, next.checkpoint_dir, session->opened_ms, e.txn);
+    hf_former_directories_add(e.ks, e.ref, &next, session->opened_ms, e.txn);
     if (!registered || strcmp(next.flink_version, known.flink_version) != 0 ||
         strcmp(next.storage_dir, known.storage_dir) != 0 ||
         strcmp(next.checkpoint_dir, known.checkpoint_dir) != 0)

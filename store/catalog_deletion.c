@@ -506,7 +506,7 @@ static void cluster_restore(struct hf_edit e, const struct deletion *deletion, u
     struct hf_walk walk;
 
     if (hf_value_read(deletion->registration, hf_cluster_fields, &restored))
-        hf_former_directories_add(e.ks, e.ref, restored.checkpoint_dir, wall_ms, e.txn);
+        hf_former_directories_add(e.ks, e.ref, &restored, wall_ms, e.txn);
     value_set(e, "", deletion->registration);
     value_set(e, "/owner", deletion->owner);
     value_set(e, "/deployment", deletion->deployment);

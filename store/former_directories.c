@@ -1,5 +1,6 @@
 #include "store/former_directories.h"
 
+#include "base/text.h"
 #include "base/uri.h"
 #include "store/runs_parts.h"
 
@@ -15,16 +16,23 @@ static const struct hf_field fields[] = {HF_FIELD(U64, struct hf_former_director
                                          HF_FIELD(REST, struct hf_former_directory, uri),
                                          {0}};
 
-static struct hf_key key_of(const struct hf_cluster_ref *ref, struct hf_bytes uri)
+static uint64_t hash_of(struct hf_former_directory entry)
 {
-    return hf_key_of(hf_runs_key(DIRECTORIES, ref->path, "").text, "%016" PRIx64,
-                     hf_runs_name_hash(uri));
+    return entry.uri.size > 0
+               ? hf_text_hash(hf_runs_name_hash(entry.uri), (const char *)entry.storage_dir.data,
+                              entry.storage_dir.size)
+               : 0;
+}
+
+static struct hf_key key_of(const struct hf_cluster_ref *ref, struct hf_former_directory entry)
+{
+    return hf_key_of(hf_runs_key(DIRECTORIES, ref->path, "").text, "%016" PRIx64, hash_of(entry));
 }
 
 static void put(const struct hf_cluster_ref *ref, struct hf_former_directory entry,
                 struct hf_txn *txn)
 {
-    hf_value_put(txn, key_of(ref, entry.uri).text, fields, &entry, hf_nobody);
+    hf_value_put(txn, key_of(ref, entry).text, fields, &entry, hf_nobody);
 }
 
 void hf_former_directories_walk(struct hf_walk *walk, struct hf_keyspace ks,
@@ -42,8 +50,8 @@ bool hf_former_directories_next(struct hf_walk *walk, struct hf_former_directory
     return false;
 }
 
-static void make_room(struct hf_keyspace ks, const struct hf_cluster_ref *ref, struct hf_bytes uri,
-                      struct hf_txn *txn)
+static void make_room(struct hf_keyspace ks, const struct hf_cluster_ref *ref,
+                      struct hf_former_directory added, struct hf_txn *txn)
 {
     struct hf_former_directory oldest = {.until_ms = UINT64_MAX};
     struct hf_former_directory each;
@@ -51,32 +59,39 @@ static void make_room(struct hf_keyspace ks, const struct hf_cluster_ref *ref, s
     size_t others = 0;
 
     for (hf_former_directories_walk(&walk, ks, ref); hf_former_directories_next(&walk, &each);) {
-        if (each.uri.size == 0 || hf_bytes_equal(each.uri, uri))
+        if (each.uri.size == 0 || hash_of(each) == hash_of(added))
             continue;
         others++;
         oldest = each.until_ms < oldest.until_ms ? each : oldest;
     }
     if (others < HF_FORMER_DIRECTORIES_MAX)
         return;
-    hf_txn_delete(txn, key_of(ref, oldest.uri).text);
+    hf_txn_delete(txn, key_of(ref, oldest).text);
     put(ref,
         (struct hf_former_directory){.until_ms = oldest.until_ms,
                                      .storage_dir = oldest.storage_dir},
         txn);
 }
 
+static struct hf_former_directory entry_of(const struct hf_cluster_info *info, uint64_t wall_ms)
+{
+    return (struct hf_former_directory){wall_ms, HF_BYTES_OF_STRING(info->storage_dir),
+                                        HF_BYTES_OF_STRING(info->checkpoint_dir)};
+}
+
 void hf_former_directories_add(struct hf_keyspace ks, const struct hf_cluster_ref *ref,
-                               const char *next, uint64_t wall_ms, struct hf_txn *txn)
+                               const struct hf_cluster_info *next, uint64_t wall_ms,
+                               struct hf_txn *txn)
 {
     struct hf_cluster_info known;
 
     if (!hf_cluster_get(ks, ref, &known) || known.checkpoint_dir[0] == '\0' ||
-        strcmp(known.checkpoint_dir, next) == 0)
+        (next != NULL && strcmp(known.checkpoint_dir, next->checkpoint_dir) == 0 &&
+         strcmp(known.storage_dir, next->storage_dir) == 0))
         return;
-    const struct hf_bytes uri = HF_BYTES_OF_STRING(known.checkpoint_dir);
-    make_room(ks, ref, uri, txn);
-    put(ref, (struct hf_former_directory){wall_ms, HF_BYTES_OF_STRING(known.storage_dir), uri},
-        txn);
+    const struct hf_former_directory entry = entry_of(&known, wall_ms);
+    make_room(ks, ref, entry, txn);
+    put(ref, entry, txn);
 }
 
 static bool is_same_uri(struct hf_bytes uri, const char *other)
@@ -107,10 +122,7 @@ static uint64_t namesake_ms(struct hf_keyspace ks, const struct hf_cluster_ref *
     uint64_t latest_ms = 0;
 
     if (hf_cluster_get(ks, namesake, &info) && info.checkpoint_dir[0] != '\0')
-        latest_ms =
-            until_ms_of((struct hf_former_directory){wall_ms, HF_BYTES_OF_STRING(info.storage_dir),
-                                                     HF_BYTES_OF_STRING(info.checkpoint_dir)},
-                        own);
+        latest_ms = until_ms_of(entry_of(&info, wall_ms), own);
     for (hf_former_directories_walk(&walk, ks, namesake);
          hf_former_directories_next(&walk, &each);) {
         const uint64_t ms = until_ms_of(each, own);

@@ -19,9 +19,10 @@ struct hf_former_directory {
     struct hf_bytes storage_dir, uri;
 };
 
-/* Call before the cluster's registration is replaced by one with the checkpoint directory `next`, or deleted (""). */
+/* Call before the cluster's registration is replaced by `next`, or deleted (NULL). */
 void hf_former_directories_add(struct hf_keyspace ks, const struct hf_cluster_ref *ref,
-                               const char *next, uint64_t wall_ms, struct hf_txn *txn);
+                               const struct hf_cluster_info *next, uint64_t wall_ms,
+                               struct hf_txn *txn);
 
 void hf_former_directories_walk(struct hf_walk *walk, struct hf_keyspace ks,
                                 const struct hf_cluster_ref *ref);

@@ -34,9 +34,10 @@ static json_t *member_of(json_t **object, const char *key)
 
 /* ---------------------------------------------------------------------------- the directories */
 
-/* `until_ms` is when the cluster ceased to use the directory, or 0. Only a former one may be unknown (""). */
+/* `until_ms` is when the cluster ceased to use the directory, or 0. Only a former one may be unknown (""). `storage_dir`
+ * is the one that the cluster had then, or "" for its current one. */
 static void add_place(struct hf_fallbacks *f, const char *id, const char *ns, const char *job,
-                      const char *uri, enum role role, json_int_t until_ms)
+                      const char *uri, enum role role, json_int_t until_ms, const char *storage_dir)
 {
     char directory[HF_GC_FILES_PATH_MAX] = "";
     char key[2 * HF_GC_FILES_PATH_MAX];
@@ -47,8 +48,9 @@ static void add_place(struct hf_fallbacks *f, const char *id, const char *ns, co
     f->is_incomplete |=
         json_object_set_new_nocheck(
             member_of(&f->places, id), key,
-            json_pack("{s:o, s:i, s:s, s:s, s:I}", "directory", json_string_nocheck(directory),
-                      "role", role, "namespace", ns, "job", job, "until", until_ms)) != 0;
+            json_pack("{s:o, s:i, s:s, s:s, s:I, s:s}", "directory", json_string_nocheck(directory),
+                      "role", role, "namespace", ns, "job", job, "until", until_ms, "storage_dir",
+                      storage_dir)) != 0;
 }
 
 static void add_snapshot(struct hf_fallbacks *f, const char *id, const char *ns, const char *job,
@@ -58,7 +60,7 @@ static void add_snapshot(struct hf_fallbacks *f, const char *id, const char *ns,
 
     hf_fallback_parent(snapshot, directory);
     if (directory[0] != '\0')
-        add_place(f, id, ns, job, directory, role, until_ms);
+        add_place(f, id, ns, job, directory, role, until_ms, "");
 }
 
 static void add_former_directories(struct hf_fallbacks *f, const char *id, const char *ns,
@@ -70,8 +72,9 @@ static void add_former_directories(struct hf_fallbacks *f, const char *id, const
     json_array_foreach(json_object_get(cluster_or_run, "former_checkpoint_dirs"), i, each)
     {
         if (!HF_MUTANT(fallbacks_skip_former_directories))
-            add_place(f, id, ns, "", hf_json_text(each, "uri"), CONFIGURED,
-                      hf_json_int(each, "until"));
+            add_place(
+                f, id, ns, "", hf_json_text(each, "uri"), CONFIGURED, hf_json_int(each, "until"),
+                hf_json_text(each, "uri")[0] != '\0' ? hf_json_text(each, "storage_dir") : "");
     }
 }
 
@@ -91,7 +94,7 @@ void hf_fallbacks_add_cluster(struct hf_fallbacks *f, const json_t *cluster)
     f->is_incomplete |=
         json_object_set_new(member_of(&f->storage_dirs, id), ns,
                             json_string_nocheck(hf_json_text(cluster, "storage_dir"))) != 0;
-    add_place(f, id, ns, "", hf_json_text(cluster, "checkpoint_dir"), CONFIGURED, 0);
+    add_place(f, id, ns, "", hf_json_text(cluster, "checkpoint_dir"), CONFIGURED, 0, "");
     add_former_directories(f, id, ns, cluster);
 }
 
@@ -221,7 +224,8 @@ static bool is_same(const struct hf_fallbacks *f, const char *registered, const 
 static bool is_of_namesake(const struct hf_fallbacks *f, json_t *storage_dirs, const json_t *place,
                            const char *storage_dir)
 {
-    const char *own = hf_json_text(storage_dirs, hf_json_text(place, "namespace"));
+    const char *own = hf_text_or(hf_json_text(place, "storage_dir"),
+                                 hf_json_text(storage_dirs, hf_json_text(place, "namespace")));
     const char *ns;
     json_t *other;
 
@@ -261,7 +265,7 @@ static void take_place(struct hf_fallbacks *f, const json_t *place,
             snprintf(
                 out->unread, sizeof out->unread,
                 "a checkpoint directory of cluster %.100s that the daemon does not show: it is too "
-                "old, or your token does not cover a namespace that has used this cluster ID",
+                "old, or you need a token for all namespaces that have used this cluster ID",
                 q->cluster);
         }
         return;

@@ -15,7 +15,8 @@ struct hf_fallbacks {
     /* The stores that were read. */
     struct hf_store_ids stores;
 
-    json_t *places;       /* by cluster ID: a set of {directory, role, namespace, job, until} */
+    json_t
+        *places; /* by cluster ID: a set of {directory, role, namespace, job, until, storage_dir} */
     json_t *starts;       /* {cluster ID: {job: start of its first run, or 0}} */
     json_t *storage_dirs; /* {cluster ID: {namespace: registered storageDir}} */
     json_t *listings;     /* by URI: {records: {job: store}} or {cause, is_missing} */

@@ -134,10 +134,11 @@ static json_t *yarn_json(struct hf_keyspace ks, const struct hf_cluster_ref *ref
     return yarn;
 }
 
-static void former_directory_add(json_t *all, struct hf_bytes uri, uint64_t until_ms)
+static void former_directory_add(json_t *all, struct hf_former_directory one)
 {
     json_array_append_new(
-        all, json_pack("{s:o, s:I}", "uri", hf_json_bytes(uri), "until", (json_int_t)until_ms));
+        all, json_pack("{s:o, s:o, s:I}", "uri", hf_json_bytes(one.uri), "storage_dir",
+                       hf_json_bytes(one.storage_dir), "until", (json_int_t)one.until_ms));
 }
 
 json_t *hf_former_directories_json(struct hf_keyspace ks, const struct hf_cluster_ref *ref,
@@ -148,9 +149,9 @@ json_t *hf_former_directories_json(struct hf_keyspace ks, const struct hf_cluste
     struct hf_walk walk;
 
     for (hf_former_directories_walk(&walk, ks, ref); hf_former_directories_next(&walk, &each);)
-        former_directory_add(all, each.uri, each.until_ms);
+        former_directory_add(all, each);
     if (hidden_ms != 0)
-        former_directory_add(all, (struct hf_bytes){0}, hidden_ms);
+        former_directory_add(all, (struct hf_former_directory){.until_ms = hidden_ms});
     return json_array_size(all) > 0 ? json_incref(all) : NULL;
 }
 

@@ -271,3 +271,15 @@ class UnreadFallbacks(WithRecorder):
             self.sandbox.restart_daemon({"security.access-file": str(access)})
             output = self.clean("--token-file", str(token)).output
             self.assertEqual(([os.path.exists(each) for each in files], old in output), ([case in ("registered", "forgotten")] * 2, False), self.explain(case))
+
+    def test_a_cluster_that_has_left_the_storage_dir_to_a_namesake_still_leads_to_its_fallback(self):
+        for keeps_directory in False, True:
+            self.sandbox.reset({}, in_bucket=True)
+            old, new, other = self.volumes(3)
+            files = self.leftovers()
+            self.redeploy(old)
+            self.lead("blue", "file:" + (old if keeps_directory else new), "s3://bkt/moved")
+            self.lead("team/blue", "file:" + other)
+            self.fallback(old, JOB_B)
+            self.clean()
+            self.assert_exist(*files)
