@@ -99,25 +99,34 @@ static void read_names(struct hf_cli_mirror_jobs *jobs)
     }
 }
 
-/* The time of the last of the `found` checkpoints, if it follows the listed job's newest one among them. Otherwise 0. */
-static uint64_t unlisted_ms(const json_t *names, const json_t *found)
+static const json_t *last_of(const json_t *found)
 {
-    const char *newest = hf_location_name(hf_json_text(names, "newest"));
-    json_int_t listed_ms = 0;
-    json_int_t last_ms = 0;
+    const json_t *last = NULL;
     const json_t *each;
     size_t i;
 
     json_array_foreach(found, i, each)
     {
-        const json_int_t ms = hf_json_int(each, "written_ms");
-        if (strcmp(hf_location_name(hf_json_text(each, "path")), newest) == 0)
-            listed_ms = ms;
-        last_ms = ms > last_ms ? ms : last_ms;
+        if (last == NULL || hf_json_int(each, "written_ms") > hf_json_int(last, "written_ms"))
+            last = each;
     }
-    return listed_ms != 0 && last_ms > listed_ms && json_object_get(names, "also") == NULL
-               ? (uint64_t)last_ms
-               : 0;
+    return last;
+}
+
+/* The listed job's newest checkpoint among the `found` ones, or NULL. */
+static const json_t *listed_of(const json_t *names, const json_t *found)
+{
+    const char *newest = hf_location_name(hf_json_text(names, "newest"));
+    const json_t *each;
+    size_t i;
+
+    json_array_foreach(found, i, each)
+    {
+        if (strcmp(hf_location_name(hf_json_text(each, "path")), newest) == 0 &&
+            json_object_get(names, "also") == NULL)
+            return each;
+    }
+    return NULL;
 }
 
 /* The sources are read after the listing, so they have each checkpoint of the job that it shows, or a later one. */
@@ -125,19 +134,29 @@ void hf_cli_mirror_job_check(struct hf_cli_mirror_jobs *jobs, size_t index)
 {
     struct hf_cli_mirrored *job = &jobs->at[index];
     json_auto_t *found = json_array();
-    uint64_t ms = 0;
 
-    if (job->id[0] == '\0' && names_of(jobs, index) != NULL &&
-        !HF_MUTANT(mirror_trusts_listed_job) &&
-        hf_checkpoints_in(jobs->places, job->directory, "chk-", found, &(struct hf_error){0}) ==
+    if (job->id[0] != '\0' || HF_MUTANT(mirror_trusts_listed_job) ||
+        hf_checkpoints_in(jobs->places, job->directory, "chk-", found, &(struct hf_error){0}) !=
             HF_OK)
-        ms = unlisted_ms(names_of(jobs, index), found);
-    for (unsigned round = 0; round < 2 && ms != 0 && ms != job->foreign_ms; round++) {
+        return;
+    const uint64_t last_ms = (uint64_t)hf_json_int(last_of(found), "written_ms");
+    const json_t *listed = listed_of(names_of(jobs, index), found);
+    for (unsigned round = 0;
+         round < 2 && last_ms != job->checked_ms &&
+         (uint64_t)hf_json_int(listed, "written_ms") < last_ms && (round == 0 || listed != NULL);
+         round++) {
         uv_sleep(round * COMMIT_MS);
         read_names(jobs);
-        ms = unlisted_ms(names_of(jobs, index), found);
+        listed = listed_of(names_of(jobs, index), found);
     }
-    job->foreign_ms = ms;
+    job->checked_ms = last_ms;
+    job->listed_id = (uint64_t)hf_json_int(listed, "id");
+    job->listed_ms = (uint64_t)hf_json_int(listed, "written_ms");
+}
+
+static bool has_foreign_checkpoint(const struct hf_cli_mirrored *job)
+{
+    return job->listed_ms != 0 && job->listed_ms < job->checked_ms;
 }
 
 static bool is_contested(const json_t *names)
@@ -150,7 +169,7 @@ enum hf_status hf_cli_mirror_job_require_sole(const struct hf_cli_mirror_jobs *j
 {
     const json_t *names = names_of(jobs, index);
 
-    if (jobs->at[index].foreign_ms != 0)
+    if (has_foreign_checkpoint(&jobs->at[index]))
         return hf_error_set(err, HF_UNAVAILABLE,
                             "the last checkpoint in %.150s is not one of job %.32s of %.100s, "
                             "which uses that directory, so the "
@@ -169,13 +188,15 @@ struct hf_mirror_job hf_cli_mirror_job(const struct hf_cli_mirror_jobs *jobs, si
 {
     const json_t *names = names_of(jobs, index);
     const char *cluster = jobs->cli->opt.cluster_id;
-    const bool has_several_jobs = is_contested(names) || jobs->at[index].foreign_ms != 0;
+    const bool has_several_jobs = is_contested(names) || has_foreign_checkpoint(&jobs->at[index]);
 
     if (has_several_jobs || json_object_get(names, "also") != NULL)
         names = NULL;
     return (struct hf_mirror_job){.directory = jobs->at[index].directory,
                                   .owner = cluster,
                                   .has_several_jobs = has_several_jobs,
+                                  .listed_id = jobs->at[index].listed_id,
+                                  .listed_ms = jobs->at[index].listed_ms,
                                   .id = hf_text_or(jobs->at[index].id, hf_json_text(names, "id")),
                                   .name = hf_json_text(names, "name"),
                                   .cluster = hf_text_or(cluster, hf_json_text(names, "cluster")),

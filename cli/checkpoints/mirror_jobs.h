@@ -14,8 +14,9 @@ struct hf_cli_mirrored {
     /* The hash of the problem that was last reported. */
     uint64_t reported;
     bool has_doubted;
-    /* The time of the directory's last checkpoint, if that is not of the job that the sources list there. Otherwise 0. */
-    uint64_t foreign_ms;
+    /* In a directory without a job ID: the time of its last checkpoint, and the newest one of the job that the sources
+     * list there. 0: none. */
+    uint64_t checked_ms, listed_id, listed_ms;
 };
 
 /* Set `cli`, `places` and `from`, and zero the rest. */
@@ -36,7 +37,7 @@ struct hf_cli_mirror_jobs {
 /* Searches the directory again. A job that is still there keeps its state. */
 HF_MUST_USE enum hf_status hf_cli_mirror_jobs_find(struct hf_cli_mirror_jobs *jobs,
                                                    struct hf_error *err);
-/* Call before the job is mirrored. Sets its `foreign_ms`, for which it may read the HA sources again. */
+/* Call before the job is mirrored. Sets its `checked_ms` and the listed checkpoint, for which it may read the HA sources again. */
 void hf_cli_mirror_job_check(struct hf_cli_mirror_jobs *jobs, size_t index);
 /* Valid until the next search or check. */
 struct hf_mirror_job hf_cli_mirror_job(const struct hf_cli_mirror_jobs *jobs, size_t index);

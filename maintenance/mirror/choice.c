@@ -35,6 +35,8 @@ static bool take_candidate(const struct hf_mirror_choice *choice, const json_t *
     snprintf(out->uri, sizeof out->uri, "%s", hf_json_text(entry, "path"));
     out->completed_ms = (uint64_t)hf_json_int(entry, "written_ms");
     return !hf_mirror_has_failed(choice, out) &&
+           (out->completed_ms >= choice->job->listed_ms ||
+            (uint64_t)hf_json_int(entry, "id") <= choice->job->listed_id) &&
            (choice->job->until_ms == 0 || out->completed_ms <= choice->job->until_ms);
 }
 

@@ -439,7 +439,20 @@ static bool is_covered(const struct hf_mirror_series *s, const json_t *record)
 
 /* ---------------------------------------------------------------------------- one checkpoint */
 
-static json_t *names_of(const struct run *r)
+/* Without a job ID, the previous names stay only while the checkpoint IDs continue. */
+static bool is_ambiguous(const struct run *r, uint64_t id, const char *digest)
+{
+    const struct hf_mirror_point *newest = hf_mirror_series_newest(&r->series);
+    const json_t *record = newest != NULL ? newest->record : NULL;
+
+    return r->job->has_several_jobs ||
+           (hf_text_or(r->job->id, NULL) == NULL &&
+            hf_json_text(json_object_get(record, "job"), "id")[0] != '\0' &&
+            id <= (uint64_t)hf_json_int(record, "checkpoint") &&
+            strcmp(digest, hf_json_text(record, "sha256")) != 0);
+}
+
+static json_t *names_of(const struct run *r, uint64_t id, const char *digest)
 {
     const struct hf_mirror_job *job = r->job;
     const char *const texts[][2] = {{"id", job->id},
@@ -452,7 +465,7 @@ static json_t *names_of(const struct run *r)
 
     json_object_update(names, hf_mirror_series_names(&r->series));
     json_object_del(names, "is_ambiguous");
-    if (job->has_several_jobs) {
+    if (is_ambiguous(r, id, digest)) {
         for (size_t i = 0; i < HF_COUNT_OF(texts); i++)
             json_object_del(names, texts[i][0]);
         json_object_del(names, "resource");
@@ -501,7 +514,8 @@ static json_t *record_of(const struct run *r, const struct hf_mirror_checkpoint 
                      "checkpoint", (json_int_t)plan->outline.head.checkpoint_id, "completed_ms",
                      (json_int_t)completion_ms(r, c, digest, now_ms), "started_ms",
                      (json_int_t)now_ms, "sha256", digest, "source", json_string(c->uri), "uri",
-                     json_string(r->series.uri), "job", names_of(r), "files", plan->files);
+                     json_string(r->series.uri), "job",
+                     names_of(r, plan->outline.head.checkpoint_id, digest), "files", plan->files);
 }
 
 static bool goes_on(void *arg, uint64_t bytes)

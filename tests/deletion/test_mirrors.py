@@ -714,6 +714,23 @@ class JobsFromMirrors(MirrorScenario):
             self.store_job(self.zookeeper, "blue", JOB_A, self.complete(5, job=self.cp1))
             self.assertEqual(mirror(), (0, True))
 
+    def test_the_successor_of_a_job_in_a_directory_does_not_get_its_name_or_its_checkpoint(self):
+        for is_listed in False, True:
+            self.reset()
+            self.store_job(self.zookeeper, "blue", JOB_A, self.complete(30, job=self.cp1))
+            if not is_listed:
+                self.prepare(*self.line(3), *self.zookeeper.options)
+            self.zookeeper.drop("blue")
+            self.clock.advance(wall=1)
+            checkpoint = self.complete(1, job=self.cp1)
+            if is_listed:
+                self.store_job(self.zookeeper, "green", JOB_B, checkpoint)
+            else:
+                shutil.rmtree(f"{self.cp1}/chk-30")
+            self.prepare(*self.line(3), *self.zookeeper.options)
+            named = {record["checkpoint"]: record["job"].get("id") for record in mirror_format.complete_points(self.storage.snapshot()).values()}
+            self.assertEqual(named, {1: JOB_B} if is_listed else {30: JOB_A, 1: None})
+
     def test_a_mirrors_directory_remains_for_an_unlisted_job_that_has_only_jars(self):
         series = os.path.dirname(self.mirrored(1))
         self.storage.snapshot()
