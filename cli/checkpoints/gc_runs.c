@@ -31,7 +31,7 @@ static enum hf_status open_store(struct hf_cli *cli, const char *folder, bool is
 {
     char uri[HF_GC_FILES_PATH_MAX];
 
-    if (folder[0] != '/' && strchr(folder, ':') == NULL)
+    if (strspn(folder, "/") == 0 && strchr(folder, ':') == NULL)
         return hf_error_set(err, HF_INVALID, "'%.300s' is neither an absolute path nor a URI",
                             folder);
     snprintf(runs->folder, sizeof runs->folder, "%s", folder);

@@ -38,6 +38,9 @@ static enum hf_workload_roots workload_roots(const struct hf_cli *cli)
     if (cli->opt.older_than.given || cli->opt.savepoints_older_than.given || cli->opt.unlisted ||
         hf_cli_deletes_snapshots(cli) || strcmp(cli->command->name, "prune") == 0)
         return HF_WORKLOAD_ROOTS_ALL;
+    /* No purge follows that could keep the shared files of a workload's checkpoint in the trash. */
+    if (cli->opt.delete_ && cli->opt.ha_folder == NULL)
+        return HF_WORKLOAD_ROOTS_IF_PERMITTED;
     return strcmp(cli->command->name, "checkpoints mirror") == 0 ? HF_WORKLOAD_ROOTS_IN_MIRRORS
                                                                  : HF_WORKLOAD_ROOTS_NONE;
 }

@@ -44,6 +44,8 @@ struct reading {
     void *arg;
     /* If set, this option is read instead of the cluster-ids. */
     struct hf_flink_pod_option *option;
+    /* If set, it receives the texts of Flink's configuration files. */
+    json_t *files;
     bool has_argument; /* a -D argument has set the option, and overrides all other places */
 };
 
@@ -171,12 +173,18 @@ static void visit_words(const struct reading *r, const char *text)
     struct hf_variables variables = {.get = variable_get, .arg = r->variables};
     char word[WORD_SIZE];
 
-    for (size_t size; *(text += strspn(text, separators)) != '\0'; text += size) {
+    for (size_t size; *text != '\0'; text += size) {
         size = strcspn(text, separators);
+        if (size == 0) {
+            if (*text++ == '\n')
+                r->visit(r->arg, "");
+            continue;
+        }
         if (!hf_variables_expand(&variables, text, size, word, sizeof word))
             snprintf(word, sizeof word, "%.*s", (int)size, text);
         r->visit(r->arg, word);
     }
+    r->visit(r->arg, "");
 }
 
 /* Takes the last "KEY=VALUE" or "KEY: VALUE" outside a comment. */
@@ -224,7 +232,7 @@ bool hf_flink_setting_is_called(const char *name, const char *letters)
 
     for (size_t i = strlen(name); i > 0 && left > 0; i--) {
         char c = (char)tolower((unsigned char)name[i - 1]);
-        if (strchr("-_.:", c) != NULL)
+        if (strchr("-_.:=", c) != NULL)
             continue;
         if (c != letters[left - 1])
             return false;
@@ -402,7 +410,7 @@ static void take_mounted(struct reading *r, const json_t *map)
         }
         const bool is_file = is_file_of_flink(name);
         r->has_file = r->has_file || is_file;
-        if (is_file && r->option != NULL && json_object_set(r->option->files, name, value) != 0)
+        if (is_file && r->files != NULL && json_object_set(r->files, name, value) != 0)
             r->failed = true;
         if (json_is_string(value))
             take_pair(r, key, json_string_value(value), is_file);
@@ -498,15 +506,17 @@ static bool read_all(struct reading r)
 }
 
 bool hf_flink_settings_visit(struct hf_flink_settings *settings, const struct hf_flink_pod *pod,
-                             void (*visit)(void *arg, const char *word), void *arg)
+                             void (*visit)(void *arg, const char *word), void *arg, json_t *files)
 {
-    return read_all((struct reading){.from = settings, .pod = pod, .visit = visit, .arg = arg});
+    return read_all(
+        (struct reading){.from = settings, .pod = pod, .visit = visit, .arg = arg, .files = files});
 }
 
 bool hf_flink_settings_option(struct hf_flink_settings *settings, const struct hf_flink_pod *pod,
                               struct hf_flink_pod_option *option)
 {
-    return read_all((struct reading){.from = settings, .pod = pod, .option = option});
+    return read_all(
+        (struct reading){.from = settings, .pod = pod, .option = option, .files = option->files});
 }
 
 void hf_flink_settings_release(struct hf_flink_settings *settings)

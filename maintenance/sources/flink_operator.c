@@ -232,7 +232,7 @@ static enum hf_status visit_snapshot(void *arg, json_t *item)
 static void add_gap(const struct listing *l, const char *what, const char *why)
 {
     hf_kubernetes_scope_add_unread(&l->roots->services.kubernetes, l->resource);
-    if (l->workloads != HF_WORKLOAD_ROOTS_NONE)
+    if (l->workloads != HF_WORKLOAD_ROOTS_NONE && l->workloads != HF_WORKLOAD_ROOTS_IF_PERMITTED)
         hf_roots_fail(l->roots, HF_UNAVAILABLE,
                       "not checked: %s (%s). A stopped job may need a checkpoint or savepoint that "
                       "is named there; use credentials that may read them",
@@ -266,7 +266,7 @@ static void on_workload_path(void *arg, const struct hf_workload_path *found)
                  l.root.cluster, found->cluster_id);
         l.root.cluster = cluster;
     }
-    if (l.workloads == HF_WORKLOAD_ROOTS_ALL || hf_mirror_series_part(found->path) != NULL ||
+    if (l.workloads != HF_WORKLOAD_ROOTS_IN_MIRRORS || hf_mirror_series_part(found->path) != NULL ||
         (found->is_renamed && !hf_uri_is_remote(found->path)))
         add_restore_path(&l, found->path);
 }

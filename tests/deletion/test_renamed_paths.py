@@ -191,6 +191,11 @@ class RenamedPaths(WithRecorder):
                      (["standalone-job", "-Dexecution.state-recovery.path=PATH"], "", False, True),
                      (["standalone-job"], "execution.savepoint.path: PATH", False, True),
                      (["standalone-job"], "execution:\n  savepoint:\n    ignore-unclaimed-state: true\n    path: PATH", False, True),
+                     (["standalone-job"], "execution.savepoint:\n  # a comment\n  path: >-\n    PATH", False, True),
+                     (["sql-client.sh"], "SET 'execution.savepoint.path' = 'PATH';", False, True),
+                     (["sh", "-c", 'FROM="PATH"\nflink run -j a.jar -s \\\n  "$FROM"'], "", False, True),
+                     (["standalone-job"], "# execution.savepoint.path: PATH\na: b # --fromSavepoint PATH", False, False),
+                     (["flink", "run", "-d", "/a.jar", "-s", "PATH"], "", False, False),
                      (["flink", "run", cluster_id, "-s", "PATH"], "", True, True),
                      (["standalone-job", cluster_id, "-s", "PATH"], "", True, False),
                      (["sh", "-c", "ln -s PATH /a; standalone-job.sh -Dstate.savepoints.dir=PATH"], "", False, False)):
@@ -239,3 +244,22 @@ class RenamedPaths(WithRecorder):
             PluginJob(self, "blue", JOB_A, self.cp1).complete(1)
             self.assertEqual(self.expire().code, 0, self.explain(kind))
             self.assert_deleted(used + "/_metadata")
+
+    def test_a_configuration_file_of_a_workload_is_parsed(self):
+        for text in '{"execution.savepoint.path":"%s"}', "execution: {state-recovery: {path: %s}}":
+            path, used, _ = self.renamed()
+            self.kubernetes.api.store("configmaps", {"metadata": {"name": "conf"}, "data": {"config.yaml": text % path}})
+            self.kubernetes.add_workload("deployments", "orders", {}, [{"name": "conf", "configMap": {"name": "conf"}}])
+            self.assert_kept(used, True, text)
+
+    def test_a_permanent_sweep_keeps_the_shared_files_of_a_workloads_trashed_checkpoint(self):
+        shared = self.state_file(f"{self.cp1}/{JOB_C}/shared")
+        checkpoint = self.checkpoint(f"{self.cp1}/{JOB_C}", 1, [shared])
+        self.clock.advance(wall=40 * DAY)
+        options = "--ended", "--holdfast", *self.kubernetes.options, "--apply", "--yes"
+        self.prepare("checkpoints", "delete", checkpoint, *options)
+        self.kubernetes.add_workload("deployments", "orders", {"args": ["standalone-job", "-s", checkpoint]})
+        self.prepare("gc", "run", os.path.dirname(checkpoint), *options, "--delete")
+        self.assert_exist(shared)
+        self.prepare("gc", "run", os.path.dirname(checkpoint), *options, "--delete", "--unclaimed")
+        self.assert_deleted(shared)
