@@ -22,6 +22,9 @@ static const char *warning_of(const struct hf_mirror_series *s, const struct hf_
     if (json_is_true(json_object_get(json_object_get(point->record, "job"), "is_ambiguous")))
         return "several jobs wrote to the original directory, and this checkpoint may be of any of "
                "them";
+    const char *job = hf_json_text(json_object_get(point->record, "job"), "id");
+    if (job[0] != '\0' && strcmp(job, hf_json_text(hf_mirror_series_names(s), "id")) != 0)
+        return "an earlier job with another ID wrote this checkpoint to the same directory";
     for (size_t i = 0; i < s->file_count; i++) {
         if (s->files[i].is_claimed && hf_mirror_point_has(point, i))
             return "a job has claimed another restore point, and may delete files that this one "

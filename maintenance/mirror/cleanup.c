@@ -104,6 +104,31 @@ static bool is_kept_for_period(const struct hf_mirror_series *s, size_t index,
            begins_period(s, index, retention->every_ms);
 }
 
+static const char *job_of(const struct hf_mirror_point *point)
+{
+    return hf_json_text(json_object_get(point->record, "job"), "id");
+}
+
+/* In a directory without a job ID, another job can follow. Unless it continues the checkpoint IDs, it lacks this job's state. */
+static bool is_last_of_replaced_job(const struct hf_mirror_series *s, size_t index)
+{
+    const struct hf_mirror_point *point = &s->points[index];
+    const struct hf_mirror_point *next = NULL;
+
+    if (job_of(point)[0] == '\0' || HF_MUTANT(mirror_forgets_replaced_job))
+        return false;
+    for (const struct hf_mirror_point *each = point + 1; each < s->points + s->point_count;
+         each++) {
+        if (each->state != HF_POINT_COMPLETE)
+            continue;
+        if (strcmp(job_of(each), job_of(point)) == 0)
+            return false;
+        next = next != NULL ? next : each;
+    }
+    return next != NULL &&
+           hf_json_int(next->record, "checkpoint") <= hf_json_int(point->record, "checkpoint");
+}
+
 static bool has_expired(const struct hf_mirror_series *s, size_t index,
                         const struct hf_mirror_retention *retention, struct newer *newer)
 {
@@ -117,7 +142,8 @@ static bool has_expired(const struct hf_mirror_series *s, size_t index,
         newer->digest = hf_json_text(point->record, "sha256");
         return newer->checkpoints + (HF_MUTANT(mirror_counts_attempts) ? newer->attempts : 0) >
                    retention->count &&
-               !is_kept_for_period(s, index, retention, newer);
+               !is_kept_for_period(s, index, retention, newer) &&
+               !is_last_of_replaced_job(s, index);
     case HF_POINT_UNUSABLE:
         return newer->newest != NULL && newer->checkpoints >= retention->count &&
                !is_kept_for_period(s, index, retention, newer);

@@ -731,6 +731,21 @@ class JobsFromMirrors(MirrorScenario):
             named = {record["checkpoint"]: record["job"].get("id") for record in mirror_format.complete_points(self.storage.snapshot()).values()}
             self.assertEqual(named, {1: JOB_B} if is_listed else {30: JOB_A, 1: None})
 
+    def test_the_last_restore_point_of_a_job_remains_if_an_unrelated_one_takes_its_directory(self):
+        for successors, expected in ((1, 2), [30, 2]), ((31, 32), [32]):
+            self.reset()
+            for job, number in (JOB_A, 29), (JOB_A, 30), *((JOB_B, each) for each in successors):
+                self.zookeeper.drop("blue")
+                shutil.rmtree(self.cp1, ignore_errors=True)
+                self.clock.advance(wall=HOUR)
+                self.store_job(self.zookeeper, "blue", job, self.complete(number, job=self.cp1))
+                self.prepare(*self.line(), *self.zookeeper.options)
+            self.assertEqual(self.numbers(), expected, self.explain(""))
+            if len(expected) > 1:
+                os.unlink(self.points()[0] + ".json")
+                self.prepare(*self.line(), *self.zookeeper.options)
+                self.assertEqual(self.numbers(), [2])
+
     def test_a_mirrors_directory_remains_for_an_unlisted_job_that_has_only_jars(self):
         series = os.path.dirname(self.mirrored(1))
         self.storage.snapshot()
