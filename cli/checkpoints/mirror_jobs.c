@@ -135,7 +135,9 @@ void hf_cli_mirror_job_check(struct hf_cli_mirror_jobs *jobs, size_t index)
     struct hf_cli_mirrored *job = &jobs->at[index];
     json_auto_t *found = json_array();
 
-    if (job->id[0] != '\0' || HF_MUTANT(mirror_trusts_listed_job) ||
+    if (job->id[0] != '\0' ||
+        (jobs->are_names_new && names_of(jobs, index) == NULL && job->listed_ms == 0) ||
+        HF_MUTANT(mirror_trusts_listed_job) ||
         hf_checkpoints_in(jobs->places, job->directory, "chk-", found, &(struct hf_error){0}) !=
             HF_OK)
         return;
@@ -246,8 +248,9 @@ enum hf_status hf_cli_mirror_jobs_find(struct hf_cli_mirror_jobs *jobs, struct h
     hf_free(jobs->at);
     jobs->at = at;
     jobs->count = count;
-    if (json_object_size(found) > 0 ||
-        (count > 0 && hf_clock_now_ms() - jobs->named_at_ms > NAMES_MS))
+    jobs->are_names_new = json_object_size(found) > 0 ||
+                          (count > 0 && hf_clock_now_ms() - jobs->named_at_ms > NAMES_MS);
+    if (jobs->are_names_new)
         read_names(jobs);
     return status;
 }

@@ -32,6 +32,7 @@ struct hf_cli_mirror_jobs {
     bool has_reported_gap;
     json_t *names;
     uint64_t named_at_ms;
+    bool are_names_new; /* the last search has read them */
 };
 
 /* Searches the directory again. A job that is still there keeps its state. */

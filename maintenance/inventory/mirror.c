@@ -19,10 +19,15 @@ static const char *state_name(const struct hf_mirror_point *point)
 
 static const char *warning_of(const struct hf_mirror_series *s, const struct hf_mirror_point *point)
 {
-    if (json_is_true(json_object_get(json_object_get(point->record, "job"), "is_ambiguous")))
+    const json_t *names = json_object_get(point->record, "job");
+    const char *job = hf_json_text(names, "id");
+
+    if (json_is_true(json_object_get(names, "is_assumed")))
+        return "no HA source has confirmed the job, so this checkpoint may be of a later job in "
+               "the same directory";
+    if (json_is_true(json_object_get(names, "is_ambiguous")))
         return "several jobs wrote to the original directory, and this checkpoint may be of any of "
                "them";
-    const char *job = hf_json_text(json_object_get(point->record, "job"), "id");
     if (job[0] != '\0' && strcmp(job, hf_json_text(hf_mirror_series_names(s), "id")) != 0)
         return "an earlier job with another ID wrote this checkpoint to the same directory";
     for (size_t i = 0; i < s->file_count; i++) {

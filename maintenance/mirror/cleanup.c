@@ -104,29 +104,28 @@ static bool is_kept_for_period(const struct hf_mirror_series *s, size_t index,
            begins_period(s, index, retention->every_ms);
 }
 
+/* "": no HA source has shown the job. */
 static const char *job_of(const struct hf_mirror_point *point)
 {
-    return hf_json_text(json_object_get(point->record, "job"), "id");
+    const json_t *names = json_object_get(point->record, "job");
+
+    return json_object_get(names, "is_assumed") == NULL ? hf_json_text(names, "id") : "";
 }
 
-/* In a directory without a job ID, another job can follow. Unless it continues the checkpoint IDs, it lacks this job's state. */
+/* In a directory without a job ID, another job can follow, and nothing shows whether it has this job's state. */
 static bool is_last_of_replaced_job(const struct hf_mirror_series *s, size_t index)
 {
-    const struct hf_mirror_point *point = &s->points[index];
-    const struct hf_mirror_point *next = NULL;
+    const char *job = job_of(&s->points[index]);
+    bool is_replaced = false;
 
-    if (job_of(point)[0] == '\0' || HF_MUTANT(mirror_forgets_replaced_job))
-        return false;
-    for (const struct hf_mirror_point *each = point + 1; each < s->points + s->point_count;
-         each++) {
-        if (each->state != HF_POINT_COMPLETE)
+    for (size_t i = index + 1; i < s->point_count; i++) {
+        if (s->points[i].state != HF_POINT_COMPLETE)
             continue;
-        if (strcmp(job_of(each), job_of(point)) == 0)
+        if (strcmp(job_of(&s->points[i]), job) == 0)
             return false;
-        next = next != NULL ? next : each;
+        is_replaced = true;
     }
-    return next != NULL &&
-           hf_json_int(next->record, "checkpoint") <= hf_json_int(point->record, "checkpoint");
+    return is_replaced && job[0] != '\0' && !HF_MUTANT(mirror_forgets_replaced_job);
 }
 
 static bool has_expired(const struct hf_mirror_series *s, size_t index,

@@ -465,11 +465,14 @@ static json_t *names_of(const struct run *r, uint64_t id, const char *digest)
 
     json_object_update(names, hf_mirror_series_names(&r->series));
     json_object_del(names, "is_ambiguous");
+    json_object_del(names, "is_assumed");
     if (is_ambiguous(r, id, digest)) {
         for (size_t i = 0; i < HF_COUNT_OF(texts); i++)
             json_object_del(names, texts[i][0]);
         json_object_del(names, "resource");
         json_object_set_new(names, "is_ambiguous", json_true());
+    } else if (hf_text_or(job->id, NULL) == NULL && json_object_get(names, "id") != NULL) {
+        json_object_set_new(names, "is_assumed", json_true());
     }
     for (size_t i = 0; i < HF_COUNT_OF(texts); i++) {
         if (hf_text_or(texts[i][1], NULL) != NULL)

@@ -732,7 +732,7 @@ class JobsFromMirrors(MirrorScenario):
             self.assertEqual(named, {1: JOB_B} if is_listed else {30: JOB_A, 1: None})
 
     def test_the_last_restore_point_of_a_job_remains_if_an_unrelated_one_takes_its_directory(self):
-        for successors, expected in ((1, 2), [30, 2]), ((31, 32), [32]):
+        for successors, expected in ((1, 2), [30, 2]), ((1, 31, 32), [30, 32]):
             self.reset()
             for job, number in (JOB_A, 29), (JOB_A, 30), *((JOB_B, each) for each in successors):
                 self.zookeeper.drop("blue")
@@ -741,10 +741,20 @@ class JobsFromMirrors(MirrorScenario):
                 self.store_job(self.zookeeper, "blue", job, self.complete(number, job=self.cp1))
                 self.prepare(*self.line(), *self.zookeeper.options)
             self.assertEqual(self.numbers(), expected, self.explain(""))
-            if len(expected) > 1:
-                os.unlink(self.points()[0] + ".json")
-                self.prepare(*self.line(), *self.zookeeper.options)
-                self.assertEqual(self.numbers(), [2])
+            os.unlink(self.points()[0] + ".json")
+            self.prepare(*self.line(), *self.zookeeper.options)
+            self.assertEqual(self.numbers(), expected[1:])
+
+    def test_a_job_that_no_source_confirms_does_not_replace_the_last_confirmed_restore_point(self):
+        self.store_job(self.zookeeper, "blue", JOB_A, self.complete(2, job=self.cp1))
+        self.prepare(*self.line(), *self.zookeeper.options)
+        self.zookeeper.drop("blue")
+        for number in 7, 8:
+            self.clock.advance(wall=HOUR)
+            self.complete(number, job=self.cp1)
+            self.prepare(*self.line(), *self.zookeeper.options)
+        self.assertEqual(self.numbers(), [2, 8])
+        self.assertIn("warning", self.holdfast("checkpoints", "restore-advice", "--folder", self.uri(self.to)).output)
 
     def test_a_mirrors_directory_remains_for_an_unlisted_job_that_has_only_jars(self):
         series = os.path.dirname(self.mirrored(1))
