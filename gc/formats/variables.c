@@ -14,7 +14,7 @@ static bool is_name(char c)
     return isalnum((unsigned char)c) != 0 || c == '_';
 }
 
-/* Reads a variable at a '$': "$(NAME)", "${NAME}", "${NAME:-else}" or "$NAME", and moves *at
+/* Reads a variable at a '$': "$(NAME)", "${NAME}", "${NAME:-else}", "${NAME:?error}" or "$NAME", and moves *at
  * behind it. *instead: the text after ":-". False: another expression of a shell. */
 static bool take_name(const char **at, const char *end, char name[HF_VARIABLE_NAME_SIZE],
                       struct hf_bytes *instead)
@@ -35,9 +35,10 @@ static bool take_name(const char **at, const char *end, char name[HF_VARIABLE_NA
     if (close == '}' && rest < end && *rest != '}') {
         const char *last = memchr(rest, '}', (size_t)(end - rest));
         rest += *rest == ':';
-        if (last == NULL || *rest != '-')
+        if (last == NULL || (*rest != '-' && *rest != '?'))
             return false;
-        *instead = (struct hf_bytes){(const uint8_t *)rest + 1, (size_t)(last - rest) - 1};
+        if (*rest == '-')
+            *instead = (struct hf_bytes){(const uint8_t *)rest + 1, (size_t)(last - rest) - 1};
         rest = last;
     }
     if (close != '\0' && (rest == end || *rest != close))

@@ -97,8 +97,9 @@ static void add_earlier_spec(const struct listing *l, const json_t *status, cons
 
 /* The operator restores the job from upgradeSavepointPath, which older versions lack, and at first from the path in the
  * spec. A new savepointRedeployNonce selects that path again. A job that is suspended, or has no ID yet, is submitted
- * anew. */
-static void add_start(const struct listing *l, const json_t *spec, const json_t *status)
+ * anew. The resource's roots begin at `first`, and those of its spec end at `spec_end`. */
+static void mark_start(const struct listing *l, const json_t *spec, const json_t *status,
+                       size_t first, size_t spec_end)
 {
     static const char nonce[] = "savepointRedeployNonce";
     json_auto_t *earlier = json_loads(
@@ -114,17 +115,18 @@ static void add_start(const struct listing *l, const json_t *spec, const json_t 
     const bool is_redeployed =
         json_is_integer(json_object_get(job, nonce)) &&
         !json_equal(json_object_get(job, nonce), json_object_get(reconciled, nonce));
-    struct listing start = *l;
+    const enum hf_root_start start =
+        is_redeployed || l->root.job[0] == '\0' ||
+                strcasecmp(hf_json_text(job, "state"), "suspended") == 0 ||
+                strcasecmp(hf_json_text(reconciled, "state"), "suspended") == 0
+            ? HF_START_NEXT
+            : HF_START_FIRST;
 
-    start.root.start = is_redeployed || l->root.job[0] == '\0' ||
-                               strcasecmp(hf_json_text(job, "state"), "suspended") == 0 ||
-                               strcasecmp(hf_json_text(reconciled, "state"), "suspended") == 0
-                           ? HF_START_NEXT
-                           : HF_START_FIRST;
-    if (is_redeployed || path[0] == '\0')
-        add_spec(&start, spec);
-    else
-        add_restore_path(&start, path);
+    for (size_t i = first; i < l->roots->count; i++) {
+        struct hf_root *root = &l->roots->at[i];
+        if (is_redeployed || path[0] == '\0' ? i < spec_end : strcmp(root->uri, path) == 0)
+            root->start = start;
+    }
 }
 
 static void add_status(const struct listing *l, const json_t *status)
@@ -202,9 +204,11 @@ static enum hf_status visit_job(void *arg, json_t *item)
     snprintf(cluster, sizeof cluster, "%s/%s", hf_json_text(meta, "namespace"), id);
     l->root = (struct hf_root){
         .source = "kubernetes", .cluster = cluster, .job = hf_observation_is_id(job) ? job : ""};
+    const size_t first = l->roots->count;
     add_spec(l, spec);
+    const size_t spec_end = l->roots->count;
     add_status(l, status);
-    add_start(l, spec, status);
+    mark_start(l, spec, status, first, spec_end);
     if (l->root.job[0] != '\0' && !has_ended(status))
         add_job(l, id, spec, session[0] != '\0' ? json_object_get(l->sessions, cluster) : spec,
                 strcmp(hf_json_text(status, "lifecycleState"), "SUSPENDED") == 0);

@@ -118,6 +118,7 @@ static void review_savepoint(struct judging *j)
                                : hf_text_or(j->s->blocked, "a checkpoint references its files");
     } else if (hf_records_each(&j->d->records, find_need, j) != HF_OK) {
         note = hf_surveying_text(j->s, hf_need_text(&j->need, why, sizeof why));
+        j->d->is.is_postponed |= j->need.kind == HF_NEED_UNKNOWN;
     } else {
         return;
     }

@@ -195,7 +195,14 @@ class RenamedPaths(WithRecorder):
                      (["sql-client.sh"], "SET 'execution.savepoint.path' = 'PATH';", False, True),
                      (["sh", "-c", 'FROM="PATH"\nflink run -j a.jar -s \\\n  "$FROM"'], "", False, True),
                      (["standalone-job"], "# execution.savepoint.path: PATH\na: b # --fromSavepoint PATH", False, False),
-                     (["flink", "run", "-d", "/a.jar", "-s", "PATH"], "", False, False),
+                     (["flink", "run", "-d", "/a.jar", "-s", "/etc/schema"], "", False, False),
+                     (["sh", "-c", "useradd -s /bin/bash a; du -h -s PATH; exec tini -s /start.sh"], "", False, False),
+                     (["sh", "-c", 'flink run ${SETTING:+-s "${SETTING:?}"} a.jar'], "PATH", False, True),
+                     (["sh", "-c", 'OPTIONS="-s $SETTING"; flink run $OPTIONS a.jar'], "PATH", False, True),
+                     (["/entrypoint.sh", "-s", "PATH"], "", False, True),
+                     (["curl", "-d", '{"savepointPath":"PATH"}'], "", False, True),
+                     (["flink", "stop", "--savepointPath", "PATH"], "", False, False),
+                     (["sh", "-c", 'start() { flink run -s "$FROM"; }', "FROM=PATH"], "", False, True),
                      (["flink", "run", cluster_id, "-s", "PATH"], "", True, True),
                      (["standalone-job", cluster_id, "-s", "PATH"], "", True, False),
                      (["sh", "-c", "ln -s PATH /a; standalone-job.sh -Dstate.savepoints.dir=PATH"], "", False, False)):
@@ -240,6 +247,7 @@ class RenamedPaths(WithRecorder):
             else:
                 self.kubernetes.add_workload("deployments", "orders", {"args": ["standalone-job", "-Dkubernetes.cluster-id=blue", "-s", path]})
             self.expire()
+            self.assertIn("2 savepoint(s)", self.expire("--unclaimed").output)
             self.assert_intact(used)
             PluginJob(self, "blue", JOB_A, self.cp1).complete(1)
             self.assertEqual(self.expire().code, 0, self.explain(kind))
@@ -263,3 +271,11 @@ class RenamedPaths(WithRecorder):
         self.assert_exist(shared)
         self.prepare("gc", "run", os.path.dirname(checkpoint), *options, "--delete", "--unclaimed")
         self.assert_deleted(shared)
+
+    def test_a_pod_counts_if_its_replica_set_has_no_deployment(self):
+        for label, is_kept in ("rollouts-pod-template-hash", True), ("pod-template-hash", False):
+            _, used, _ = self.renamed()
+            self.kubernetes.api.store("pods", {
+                "metadata": {"name": "orders-1", "labels": {label: "1"}, "ownerReferences": [{"kind": "ReplicaSet", "name": "orders", "controller": True}]},
+                "spec": {"containers": [{"name": "main", "image": "flink", "args": ["standalone-job", "-s", used]}]}})
+            self.assert_kept(used, is_kept, label)
