@@ -592,6 +592,8 @@ static enum hf_status load_for_purge(void *arg, struct hf_roots *out, struct hf_
     const uint64_t loaded_at = hf_clock_now_ms();
     enum hf_status status = loader != NULL ? loader->load(loader->arg, out, err) : HF_OK;
 
+    if (status == HF_OK)
+        status = hf_root_loader_add_workloads(p->task->shared->slot, out, err);
     if (status != HF_OK)
         return status;
     status = hf_root_loader_check_yarn(p->task->shared->slot, loaded_at, out, err);

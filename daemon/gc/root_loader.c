@@ -26,6 +26,9 @@ static _Atomic uint64_t external_at;
 static _Atomic uint64_t external_until;
 /* A read that began at or before this time is not reused. */
 static _Atomic uint64_t external_after;
+/* The restore paths of Kubernetes resources, including workloads, and until when purges reuse them. */
+static struct hf_roots declared;
+static uint64_t declared_until;
 
 struct hf_wire hf_question_of(enum hf_question_kind kind)
 {
@@ -44,6 +47,7 @@ void hf_roots_wire(struct hf_wire *w, struct hf_roots *roots)
     HF_WIRE(w, roots->objects);
     hf_wire_error(w, &roots->incomplete);
     HF_WIRE_CHARS(w, roots->not_checked);
+    HF_WIRE(w, roots->has_gap);
     HF_WIRE(w, count);
     for (size_t i = 0; i < count && hf_wire_is_good(w); i++) {
         struct hf_root root = w->reads ? (struct hf_root){0} : roots->at[i];
@@ -73,6 +77,17 @@ static enum hf_status ask(struct hf_slot *slot, struct hf_wire *w, const char *w
                                           "cannot confirm %s: %s", what, hf_status_text(status));
 }
 
+static enum hf_status refuse(const struct hf_slot *slot, const struct hf_roots *roots,
+                             struct hf_error *err)
+{
+    hf_log_warn("gc.roots_incomplete", "error=%s", roots->incomplete.text);
+    return hf_error_set(err, roots->incomplete.status, "nothing is deleted: %s",
+                        slot->config->access_file[0] != '\0'
+                            ? "not all retained checkpoints are known; the daemon's "
+                              "log has the cause (gc.roots_incomplete)"
+                            : roots->incomplete.text);
+}
+
 static enum hf_status load_with(struct hf_slot *slot, const struct hf_roots *more,
                                 struct hf_roots *out, struct hf_error *err)
 {
@@ -86,14 +101,7 @@ static enum hf_status load_with(struct hf_slot *slot, const struct hf_roots *mor
     hf_roots_append(out, more);
     hf_config_own_door(slot->config, door, sizeof door);
     hf_services_add_own_tree(&out->services, door, slot->config->orphans_zookeeper_root);
-    if (out->incomplete.status == HF_OK)
-        return HF_OK;
-    hf_log_warn("gc.roots_incomplete", "error=%s", out->incomplete.text);
-    return hf_error_set(err, out->incomplete.status, "nothing is deleted: %s",
-                        slot->config->access_file[0] != '\0'
-                            ? "not all retained checkpoints are known; the daemon's "
-                              "log has the cause (gc.roots_incomplete)"
-                            : out->incomplete.text);
+    return out->incomplete.status == HF_OK ? HF_OK : refuse(slot, out, err);
 }
 
 static enum hf_status load_own(void *slot, struct hf_roots *out, struct hf_error *err)
@@ -156,6 +164,44 @@ static enum hf_status load_all(void *slot, struct hf_roots *out, struct hf_error
 
     hf_roots_expire_origins(out, 0, 0);
     return status;
+}
+
+/* A read costs a request for each workload's ConfigMap, and each discard can start a purge. The pause grows with the
+ * duration of the read, so that the reads take at most a tenth of the time. */
+static void read_declared(const struct hf_config *config)
+{
+    const uint64_t started_at = hf_clock_now_ms();
+    struct hf_roots all = {0};
+
+    hf_orphan_sources_add_roots(config, HF_WORKLOAD_ROOTS_IF_PERMITTED, &all);
+    hf_roots_release(&declared);
+    declared.incomplete = all.incomplete;
+    for (size_t i = 0; i < all.count; i++) {
+        if (hf_root_is_of_resource(&all.at[i]))
+            hf_roots_add(&declared, &all.at[i]);
+    }
+    if (all.not_checked[0] != '\0')
+        hf_log_warn("gc.not_checked", "cause=the purge does not cover %s", all.not_checked);
+    hf_roots_release(&all);
+    declared_until = hf_clock_now_ms() + EXTERNAL_MS + 9 * (hf_clock_now_ms() - started_at);
+}
+
+enum hf_status hf_root_loader_add_workloads(struct hf_slot *slot, struct hf_roots *out,
+                                            struct hf_error *err)
+{
+    if (!slot->config->orphans_kubernetes || HF_MUTANT(daemon_purge_ignores_workloads))
+        return HF_OK;
+    const struct hf_confinement *confinement = hf_confinement_set(NULL);
+
+    hf_pulse_wait_begin();
+    pthread_mutex_lock(&lock);
+    hf_pulse_wait_end();
+    if (hf_clock_now_ms() >= declared_until)
+        read_declared(slot->config);
+    hf_roots_append(out, &declared);
+    pthread_mutex_unlock(&lock);
+    hf_confinement_set(confinement);
+    return out->incomplete.status == HF_OK ? HF_OK : refuse(slot, out, err);
 }
 
 enum hf_status hf_root_loader_for_retention(struct hf_slot *slot, struct hf_roots *out,

@@ -31,6 +31,9 @@ uint64_t hf_root_loader_reused_at(void *slot, uint64_t rejected_until);
  * restore paths in their workloads, and the roots of origin_roots.h that have not expired. */
 HF_MUST_USE enum hf_status hf_root_loader_for_retention(struct hf_slot *slot, struct hf_roots *out,
                                                         struct hf_error *err);
+/* For a purge: adds the restore paths in the workloads of orphans.kubernetes. A missing permission is only logged. */
+HF_MUST_USE enum hf_status hf_root_loader_add_workloads(struct hf_slot *slot, struct hf_roots *out,
+                                                        struct hf_error *err);
 /* hf_yarn_starts_check with the daemon's settings. Only the log names the application. */
 HF_MUST_USE enum hf_status hf_root_loader_check_yarn(void *slot, uint64_t loaded_at,
                                                      struct hf_roots *roots, struct hf_error *err);

@@ -1,5 +1,6 @@
 #include "maintenance/roots/ha_pointers.h"
 
+#include "base/mutant.h"
 #include "base/text.h"
 #include "maintenance/inventory/tree/names.h"
 #include "maintenance/roots/root_reader.h"
@@ -15,6 +16,13 @@ static bool is_local_without_job(const char *spelled)
     return spelled[0] == '/' && !hf_gc_path_job(HF_BYTES_OF_STRING(spelled), &at);
 }
 
+/* It depends on the JobManager's working directory. */
+static bool is_relative(const char *spelled)
+{
+    return spelled[0] != '\0' && spelled[0] != '/' && spelled[0] != '<' &&
+           spelled[strcspn(spelled, ":/")] != ':' && !HF_MUTANT(relative_paths_are_identified);
+}
+
 /* The names of Flink's savepoints and of restore points have random digits, and a checkpoint has its job's ID above it. */
 static bool is_identified(const char *snapshot)
 {
@@ -23,7 +31,8 @@ static bool is_identified(const char *snapshot)
 
     hf_location_parent(snapshot, parent);
     const struct hf_bytes above = HF_BYTES_OF_STRING(hf_location_name(parent));
-    return snapshot[0] != '/' || hf_name_is_savepoint(HF_BYTES_OF_STRING(name)) ||
+    return (snapshot[0] != '/' && !is_relative(snapshot)) ||
+           hf_name_is_savepoint(HF_BYTES_OF_STRING(name)) ||
            (strncmp(name, "point-", 6) == 0 && hf_name_is_series(above)) ||
            (hf_root_is_checkpoint_name(name) && hf_gc_job_is_valid(above));
 }
@@ -39,7 +48,8 @@ static bool spell_snapshot(const char *pointer, char out[HF_GC_FILES_PATH_MAX])
     if (strcmp(hf_location_name(out), "_metadata") == 0)
         hf_location_parent(out, out);
     hf_text_copy(given, sizeof given, out);
-    if ((is_local_without_job(out) || !is_identified(out)) && hf_location_init(&location, out)) {
+    if (out[0] == '/' && (is_local_without_job(out) || !is_identified(out)) &&
+        hf_location_init(&location, out)) {
         hf_text_copy(out, HF_GC_FILES_PATH_MAX, location.resolved);
         hf_location_release(&location);
     }
@@ -61,8 +71,8 @@ bool hf_ha_pointer_is_plain(const char *snapshot)
     char path[HF_GC_FILES_PATH_MAX];
     struct stat st;
 
-    if (hf_gc_path_in(path, NULL, snapshot, "_metadata") != HF_OK || lstat(path, &st) != 0 ||
-        !S_ISREG(st.st_mode) || hf_is_mount_point(snapshot))
+    if (is_relative(snapshot) || hf_gc_path_in(path, NULL, snapshot, "_metadata") != HF_OK ||
+        lstat(path, &st) != 0 || !S_ISREG(st.st_mode) || hf_is_mount_point(snapshot))
         return false;
     hf_location_parent(snapshot, path);
     return !hf_is_mount_point(path);

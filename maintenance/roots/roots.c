@@ -121,8 +121,8 @@ void hf_roots_append(struct hf_roots *roots, const struct hf_roots *more)
         roots->objects = more->objects;
     if (more->incomplete.status != HF_OK)
         hf_roots_fail(roots, more->incomplete.status, "%s", more->incomplete.text);
-    if (more->not_checked[0] != '\0')
-        hf_roots_not_checked(roots, "%s", more->not_checked);
+    hf_roots_warn(roots, more->not_checked);
+    roots->has_gap |= more->has_gap;
 }
 
 void hf_roots_fail(struct hf_roots *roots, enum hf_status status, const char *format, ...)
@@ -136,18 +136,25 @@ void hf_roots_fail(struct hf_roots *roots, enum hf_status status, const char *fo
     va_end(args);
 }
 
+void hf_roots_warn(struct hf_roots *roots, const char *text)
+{
+    const size_t used = strlen(roots->not_checked);
+
+    if (strstr(roots->not_checked, text) == NULL)
+        snprintf(roots->not_checked + used, sizeof roots->not_checked - used, "%s%s",
+                 used > 0 ? "; " : "", text);
+}
+
 void hf_roots_not_checked(struct hf_roots *roots, const char *format, ...)
 {
     char text[sizeof roots->not_checked];
-    size_t used = strlen(roots->not_checked);
     va_list args;
 
     va_start(args, format);
     vsnprintf(text, sizeof text, format, args);
     va_end(args);
-    if (strstr(roots->not_checked, text) == NULL)
-        snprintf(roots->not_checked + used, sizeof roots->not_checked - used, "%s%s",
-                 used > 0 ? "; " : "", text);
+    hf_roots_warn(roots, text);
+    roots->has_gap = true;
 }
 
 void hf_roots_expire_origins(struct hf_roots *roots, uint64_t age_ms, uint64_t wall_ms)

@@ -137,6 +137,8 @@ struct hf_roots {
     /* What the sources do not cover, such as other namespaces; "" if nothing is known to be
      * missing. It does not stop a deletion, but every plan shows it as "not checked". */
     char not_checked[HF_ERROR_TEXT_MAX];
+    /* False if `not_checked` has only the texts of hf_roots_warn. */
+    bool has_gap;
 };
 
 /* For a root that cannot be read. Notes whether it is a resource's path whose job has a checkpoint among `all`. */
@@ -179,6 +181,8 @@ void hf_roots_fail(struct hf_roots *roots, enum hf_status status, const char *fo
     HF_PRINTF(3, 4);
 /* Appends to not_checked. */
 void hf_roots_not_checked(struct hf_roots *roots, const char *format, ...) HF_PRINTF(2, 3);
+/* The same for a lasting condition, which must not stop a run that requires complete sources. */
+void hf_roots_warn(struct hf_roots *roots, const char *text);
 void hf_roots_release(struct hf_roots *roots);
 
 /* Whether the daemon's trash has the cluster's job, and nothing else could recover it in that cluster. */

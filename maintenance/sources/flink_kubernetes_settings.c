@@ -11,6 +11,7 @@
 
 #include "backends/kubernetes/kubernetes_json.h"
 #include "backends/kubernetes/kubernetes_names.h"
+#include "base/text.h"
 #include "gc/formats/cluster_id.h"
 #include "gc/formats/variables.h"
 
@@ -18,6 +19,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 
 enum {
     /* ConfigMaps in the cache; when it is full, all are dropped */
@@ -177,7 +179,7 @@ static void visit_words(const struct reading *r, const char *text)
         size = strcspn(text, separators);
         if (size == 0) {
             if (*text++ == '\n')
-                r->visit(r->arg, "");
+                r->visit(r->arg, "\n");
             continue;
         }
         if (!hf_variables_expand(&variables, text, size, word, sizeof word))
@@ -249,8 +251,10 @@ static void take_pair(struct reading *r, const char *name, const char *value, bo
         take_id(r, value, strcspn(value, " \t\r\n"),
                 hf_flink_setting_is_called(name, "kubernetesclusterid") ||
                     hf_flink_setting_is_called(name, "highavailabilityclusterid"));
-    if (r->visit != NULL)
+    if (r->visit != NULL) {
         r->visit(r->arg, name);
+        r->visit(r->arg, "=");
+    }
     take_text(r, value, is_file);
 }
 
@@ -390,6 +394,13 @@ static bool is_file_of_flink(const char *name)
     return strcmp(base, "flink-conf.yaml") == 0 || strcmp(base, "config.yaml") == 0;
 }
 
+/* Its example commands are not run. */
+static bool is_documentation(const char *name)
+{
+    return strncasecmp(name, "README", 6) == 0 ||
+           strcmp(hf_text_or(strrchr(name, '.'), ""), ".md") == 0;
+}
+
 /* Reads a mounted ConfigMap. `items` can give a key another file name, which then decides
  * whether it is Flink's configuration file. */
 static void take_mounted(struct reading *r, const json_t *map)
@@ -412,7 +423,7 @@ static void take_mounted(struct reading *r, const json_t *map)
         r->has_file = r->has_file || is_file;
         if (is_file && r->files != NULL && json_object_set(r->files, name, value) != 0)
             r->failed = true;
-        if (json_is_string(value))
+        if (json_is_string(value) && (r->visit == NULL || !is_documentation(name)))
             take_pair(r, key, json_string_value(value), is_file);
     }
 }

@@ -8,6 +8,7 @@
 #include "maintenance/mirror/series.h"
 #include "maintenance/sources/flink_workload_paths.h"
 #include "maintenance/sources/observation.h"
+#include "maintenance/sources/restore_words.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -56,21 +57,29 @@ struct listing {
     enum hf_workload_roots workloads;
     const char *resource;
     const char *fallback;
+    /* The workloads whose restore path is unknown, and the first of them. */
+    size_t unknown_count;
+    char unknown[NAME_SIZE];
 };
 
 /* The operator also writes placeholders, such as KUBERNETES_OPERATOR_LAST_STATE, into these
  * fields. */
 static void add_restore_path(const struct listing *l, const char *path)
 {
+    static const char placeholder[] = "KUBERNETES_OPERATOR_";
     struct hf_root root = l->root;
 
-    if (strchr(path, '/') == NULL || HF_MUTANT(sources_forget_declared_paths))
+    if ((strchr(path, '/') == NULL && !hf_restore_words_is_relative(path)) ||
+        strncmp(path, placeholder, sizeof placeholder - 1) == 0 ||
+        HF_MUTANT(sources_forget_declared_paths))
         return;
     root.kind = HF_ROOT_CHECKPOINT;
     root.state = HF_ROOT_DECLARED;
     root.uri = path;
     /* A savepoint references no file outside its own directory. */
-    root.self_contained = strstr(path, "/savepoint-") != NULL && strstr(path, "/chk-") == NULL;
+    root.self_contained =
+        (strncmp(path, "savepoint-", 10) == 0 || strstr(path, "/savepoint-") != NULL) &&
+        strstr(path, "/chk-") == NULL;
     hf_roots_add(l->roots, &root);
 }
 
@@ -264,6 +273,12 @@ static void on_workload_path(void *arg, const struct hf_workload_path *found)
     struct listing l = *(const struct listing *)arg;
     char cluster[NAME_SIZE];
 
+    if (found->path == NULL) {
+        struct listing *all = arg;
+        if (all->unknown_count++ == 0)
+            hf_text_copy(all->unknown, sizeof all->unknown, l.root.cluster);
+        return;
+    }
     l.root.start = found->is_submitted ? HF_START_NEXT : HF_START_FIRST;
     if (found->cluster_id != NULL) {
         snprintf(cluster, sizeof cluster, "%.*s/%s", (int)strcspn(l.root.cluster, "/"),
@@ -310,6 +325,48 @@ enum hf_status hf_flink_list_optional(struct hf_kube_client *client, const char 
     bool is_absent = hf_kube_call(client, &call, NULL) == HF_NOT_FOUND;
     json_decref(call.answer);
     return is_absent ? HF_OK : status;
+}
+
+/* Roles from before version 0.8.1 do not cover ReplicaSets, so a missing permission stops no run, and is not recorded in
+ * the scope. An unreadable ConfigMap counts against the Deployments. */
+static void add_replica_sets(struct hf_kube_client *client, struct listing *l,
+                             const char *namespace_)
+{
+    static const char group[] = "/apis/apps/v1";
+    char path[NAME_SIZE];
+    struct hf_kube_list list = {.path = path, .visit = visit_workload, .arg = l};
+    struct hf_error err = {0};
+
+    l->resource = "deployments";
+    if (l->fallback != NULL &&
+        hf_kubernetes_scope_is_partial(&l->roots->services.kubernetes, l->resource))
+        namespace_ = l->fallback;
+    snprintf(path, sizeof path, "%s%s%s/replicasets", group,
+             namespace_ != NULL ? "/namespaces/" : "", hf_text_or(namespace_, ""));
+    const enum hf_status status = hf_flink_list_optional(client, group, &list, &err);
+    if (status == HF_FORBIDDEN && list.code == 403)
+        hf_roots_warn(l->roots, "replicasets without a Deployment (no permission to list them)");
+    else if (status == HF_INVALID && list.code == 0)
+        hf_roots_warn(l->roots, "replicasets (not in the files)");
+    else if (status != HF_OK)
+        hf_roots_fail(l->roots, status, "cannot list replicasets: %s", err.text);
+}
+
+/* One such workload must not stop the cleanups of all teams, because it can exist for ever. */
+static void warn_of_unknown_paths(const struct listing *l)
+{
+    char others[48] = "";
+    char text[HF_ERROR_TEXT_MAX];
+
+    if (l->unknown_count > 1)
+        snprintf(others, sizeof others, " and of %zu other(s)", l->unknown_count - 1);
+    snprintf(
+        text, sizeof text,
+        "the restore path of the workload %.200s%s, which a script or a Secret supplies (pin that "
+        "checkpoint, or pass the savepoint with --also)",
+        l->unknown, others);
+    if (l->unknown_count > 0)
+        hf_roots_warn(l->roots, text);
 }
 
 void hf_flink_operator_add_roots(struct hf_kube_client *client, const char *namespace_,
@@ -361,5 +418,8 @@ void hf_flink_operator_add_roots(struct hf_kube_client *client, const char *name
         else if (status != HF_OK)
             hf_roots_fail(roots, status, "cannot list %s: %s", kinds[i].resource, err.text);
     }
+    if (with_workloads && !HF_MUTANT(sources_omit_replica_sets))
+        add_replica_sets(client, &l, namespace_);
+    warn_of_unknown_paths(&l);
     hf_flink_settings_release(&l.settings);
 }

@@ -50,12 +50,35 @@ static bool is_redundant(const json_t *workload)
         if (strcmp(owner, owners[i]) == 0)
             return true;
     }
-    /* Only the ReplicaSets of a Deployment have that label. */
+    /* A Deployment keeps earlier ReplicaSets as its history. Flink's own pods also have it as their owner. */
+    if (strcmp(owner, "Deployment") == 0 && template_of(workload) != workload)
+        return true;
+    /* Only a ReplicaSet that a Deployment has created has that label. */
     if (strcmp(owner, "ReplicaSet") == 0 &&
         hf_kube_below(meta, "labels", "pod-template-hash") != NULL)
         return true;
     return json_is_string(json_object_get(status, "completionTime")) ||
            strcmp(hf_json_text(status, "phase"), "Succeeded") == 0;
+}
+
+static bool is_running(const json_t *workload)
+{
+    const json_t *status = json_object_get(workload, "status");
+
+    return hf_json_int(status, "readyReplicas") > 0 || hf_json_int(status, "ready") > 0 ||
+           strcmp(hf_json_text(status, "phase"), "Running") == 0;
+}
+
+static void take_arguments(struct hf_restore_words *s, const json_t *containers)
+{
+    const json_t *container;
+    size_t i;
+
+    json_array_foreach(containers, i, container)
+    {
+        hf_restore_words_take_arguments(s, json_object_get(container, "command"), 1);
+        hf_restore_words_take_arguments(s, json_object_get(container, "args"), 0);
+    }
 }
 
 bool hf_flink_workload_paths(struct hf_flink_settings *settings, const json_t *workload,
@@ -78,8 +101,14 @@ bool hf_flink_workload_paths(struct hf_flink_settings *settings, const json_t *w
     json_t *is_renamed;
 
     /* A script can read its variables from a later file. */
-    if (is_read && s.has_unknown_variable && json_object_size(variables) > 0)
+    if (is_read && s.has_unknown_variable && json_object_size(variables) > 0) {
+        s.has_unknown_path = false;
         is_read = hf_flink_settings_visit(settings, &pod, hf_restore_words_take, &s, files);
+    }
+    if (s.has_unknown_path && (s.has_client || !is_running(workload)))
+        visit(arg, &(struct hf_workload_path){0});
+    take_arguments(&s, json_object_get(pod.spec, "initContainers"));
+    take_arguments(&s, json_object_get(pod.spec, "containers"));
     hf_restore_words_take_files(&s, files);
     json_object_foreach(paths, path, is_renamed)
     {

@@ -7,6 +7,7 @@
 #include "maintenance/sources/flink_kubernetes_settings.h"
 
 struct hf_workload_path {
+    /* NULL: the workload restores from a path that its settings do not show, and may not have submitted its job. */
     const char *path;
     /* Flink gives no snapshot this name. */
     bool is_renamed;

@@ -13,10 +13,17 @@ struct hf_restore_words {
     /* {path: is_renamed} */
     json_t *paths;
     bool has_failed, has_unknown_variable;
-    /* {name: path} of the variables that a script has assigned. */
+    /* A restore option has a value that a script computes, or that is in an unknown variable. */
+    bool has_unknown_path;
+    /* A script reads its arguments, as in "$1". */
+    bool has_parameter;
+    /* {name: value} of the variables that a script has assigned. "name=" marks one that also gets an unknown value. */
     json_t *variables;
     /* What the preceding words have shown. `section` is the last YAML key that had nested keys. */
     char previous[HF_RESTORE_KEY_SIZE], section[HF_RESTORE_KEY_SIZE];
+    /* What has followed `previous`: the ends of arguments, of which a line end counts as two, and a "=" or ":". */
+    unsigned distance;
+    bool has_separator, is_continued;
     /* Whose option a "-s" would be. A wrapper script or a variable can pass it on to Flink. */
     enum { HF_OPTION_OF_ANY, HF_OPTION_OF_FLINK, HF_OPTION_OF_ANOTHER_PROGRAM } owner;
     bool is_in_comment, has_client;
@@ -24,9 +31,14 @@ struct hf_restore_words {
     bool has_stop;
 };
 
-/* `arg` is the struct. Takes the next word; "" ends a line. */
+/* `arg` is the struct. Takes the next word of hf_flink_settings_visit. */
 void hf_restore_words_take(void *arg, const char *word);
+/* Takes the paths among a container's arguments from `first` on that follow no option, if a script may restore from one of them. */
+void hf_restore_words_take_arguments(struct hf_restore_words *s, const json_t *arguments,
+                                     size_t first);
 /* Parses Flink's configuration files, given as {name: text}, because words do not show every form of YAML. */
 void hf_restore_words_take_files(struct hf_restore_words *s, json_t *files);
+/* Whether the text can be a relative path. Placeholders and the values that templates write for "no path" cannot. */
+bool hf_restore_words_is_relative(const char *text);
 
 #endif

@@ -15,7 +15,7 @@ from tests.deletion.test_daemon_records import WithRecorder
 from tests.deletion.test_retention import JOB_C, MONTH
 
 
-class RenamedPaths(WithRecorder):
+class WithRenamedPaths(WithRecorder):
     def start(self, source, path, is_listed=False):
         """With `is_listed`, the restored snapshot is among the checkpoints. Returns a function that completes a checkpoint."""
         if source == "holdfast":
@@ -39,6 +39,28 @@ class RenamedPaths(WithRecorder):
         return self.holdfast("gc", "run", "--folder", self.uri(self.storage.root), *MONTH, "--savepoints-older-than", "30d", "--holdfast",
                              *self.kubernetes.options, *self.zookeeper.options, "--apply", "--yes", *options)
 
+    def resource(self, path, job=None, reconciled=None, **job_status):
+        self.kubernetes.add_flink_deployment("blue", suspended=False)
+        resource = self.kubernetes.api.resources["flinkdeployments", "blue"]
+        resource["spec"]["job"].update(initialSavepointPath=self.uri(path), **job or {})
+        resource["status"].update(jobStatus={"jobId": JOB_A, **job_status},
+                                  reconciliationStatus={"lastReconciledSpec": json.dumps({"spec": {"job": reconciled or {}}})})
+        return resource
+
+    def renamed(self):
+        """Returns the path, the savepoint behind it, and another savepoint."""
+        self.sandbox.reset({})
+        used, other = self.savepoints()
+        self.ended(self.cp1, JOB_C)
+        os.makedirs(path := f"{self.sandbox.work}/pod/restore")
+        return path, used, other
+
+    def assert_kept(self, snapshot, is_kept, case):
+        self.expire()
+        self.assertEqual(os.path.exists(snapshot + "/_metadata"), is_kept, self.explain(str(case)))
+
+
+class RenamedPaths(WithRenamedPaths):
     def test_a_listed_job_keeps_the_snapshot_behind_a_renamed_restore_path(self):
         for source, is_listed, name in itertools.product(("holdfast", "kubernetes", "zookeeper"), (False, True), ("restore", "restore/chk-1")):
             self.sandbox.reset({})
@@ -131,26 +153,6 @@ class RenamedPaths(WithRecorder):
         used = self.savepoint("savepoint-cccccc-0123456789ab")
         self.expire()
         self.assert_intact(used)
-
-    def resource(self, path, job=None, reconciled=None, **job_status):
-        self.kubernetes.add_flink_deployment("blue", suspended=False)
-        resource = self.kubernetes.api.resources["flinkdeployments", "blue"]
-        resource["spec"]["job"].update(initialSavepointPath=self.uri(path), **job or {})
-        resource["status"].update(jobStatus={"jobId": JOB_A, **job_status},
-                                  reconciliationStatus={"lastReconciledSpec": json.dumps({"spec": {"job": reconciled or {}}})})
-        return resource
-
-    def renamed(self):
-        """Returns the path, the savepoint behind it, and another savepoint."""
-        self.sandbox.reset({})
-        used, other = self.savepoints()
-        self.ended(self.cp1, JOB_C)
-        os.makedirs(path := f"{self.sandbox.work}/pod/restore")
-        return path, used, other
-
-    def assert_kept(self, snapshot, is_kept, case):
-        self.expire()
-        self.assertEqual(os.path.exists(snapshot + "/_metadata"), is_kept, self.explain(str(case)))
 
     def test_a_resource_of_the_operator_keeps_it_until_its_job_has_a_checkpoint(self):
         for case in "none", "own", "other job", "deleted", "unsubmitted", "link":

@@ -1,0 +1,135 @@
+"""The forms in which a job or a Kubernetes workload can name its snapshot."""
+import itertools
+import os
+from pathlib import Path
+
+from tests.deletion.clock import DAY
+from tests.deletion.scenario import JOB_A, JOB_B, PluginJob
+from tests.deletion.test_renamed_paths import WithRenamedPaths
+
+UNKNOWN = "the restore path of the workload default/orders"
+
+
+class WorkloadPaths(WithRenamedPaths):
+    def forbid(self, plural):
+        self.kubernetes.api.forbidden_plurals.add(plural)
+        self.addCleanup(self.kubernetes.api.forbidden_plurals.clear)
+
+    def workload(self, arguments, plural="deployments", **variables):
+        self.kubernetes.add_workload(plural, "orders", {"args": arguments, "env": [{"name": name, "value": value} for name, value in variables.items()]})
+        return self.kubernetes.api.resources[plural, "orders"]
+
+    def sweep_after(self, seconds):
+        self.storage.snapshot()
+        self.clock.advance(wall=seconds)
+        self.run_daemon_for(3 * 3600)
+
+    def test_a_relative_restore_path_keeps_its_snapshot(self):
+        self.uri = lambda path, uri=self.uri: uri(path) if path.startswith("/") else path
+        for source, form in itertools.product(("holdfast", "zookeeper", "unnamed", "resource", "workload"), ("restore", "./a/chk-1", "savepoint", "checkpoint", "name")):
+            _, used, _ = self.renamed()
+            if form == "checkpoint":
+                used, _ = self.ended(self.cp2, JOB_B)
+            tail = "/".join(used.split("/")[-2:])
+            path = {"savepoint": "../" + tail, "checkpoint": tail, "name": os.path.basename(used)}.get(form, form)
+            if source == "resource":
+                self.resource(path)
+            elif source == "workload":
+                self.workload(["standalone-job", "-s", path])
+            else:
+                self.later(lambda: self.record("blue", JOB_A, path) if source == "unnamed" else self.start(source, path))
+            self.assert_kept(used, True, (source, form))
+
+    def test_a_relative_restore_path_keeps_nothing_once_its_job_has_a_checkpoint(self):
+        _, used, _ = self.renamed()
+        self.workload(["standalone-job", "-Dkubernetes.cluster-id=blue", "-s", "restore"])
+        PluginJob(self, "blue", JOB_A, self.cp1).complete(1)
+        self.assertEqual(self.expire().code, 0, self.explain(""))
+        self.assert_deleted(used + "/_metadata")
+
+    def test_an_empty_value_or_prose_is_no_relative_path(self):
+        for case in ((["standalone-job", "--fromSavepoint", "", "orders"], {}, False),
+                     (["standalone-job", "--fromSavepoint", "--allowNonRestoredState"], {}, False),
+                     (["standalone-job", "-Dexecution.savepoint.path=", "orders"], {}, False),
+                     (["standalone-job", "-Dexecution.savepoint.path=null"], {}, False),
+                     (["standalone-job"], {"FLINK_CFG_EXECUTION_SAVEPOINT_PATH": "", "OTHER": "a", "FROM_SAVEPOINT": "yes"}, False),
+                     (["sh", "-c", 'flink run -s "" orders.jar'], {}, False),
+                     (["sh", "-c", 'OPTION="--fromSavepoint"\nfi\necho "no --fromSavepoint given"\ngrep execution.savepoint.path config.yaml'], {}, False),
+                     (["python", "-c", "savepointPath = options.path"], {}, False),
+                     (["standalone-job"], {"FLINK_CFG_EXECUTION_SAVEPOINT_PATH": "restore"}, True),
+                     (["standalone-job"], {"FLINK_PROPERTIES": "execution.savepoint.path: restore"}, True),
+                     (["--fromSavepoint", "restore"], {}, True),
+                     (["/entrypoint.sh", "-s", "./restore"], {}, True),
+                     (["sh", "-c", "FROM=restore\ncd /data; flink run -s \\\n $FROM orders.jar"], {}, True)):
+            _, used, _ = self.renamed()
+            self.workload(case[0], **case[1])
+            self.assert_kept(used, case[2], case)
+
+    def test_a_script_can_compose_the_path_or_take_it_as_an_argument(self):
+        for script, arguments in (('flink run -s "$1" a.jar', ["sh", "PATH"]), ("FROM=${1}\nflink run -s $FROM a.jar", ["--", "PATH"]),
+                                  ("BASE=PARENT\nflink run -s $BASE/restore a.jar", []), ("flink run -s $UNKNOWN/NAME a.jar", [])):
+            path, used, _ = self.renamed()
+            script = script.replace("PARENT", os.path.dirname(path)).replace("NAME", os.path.basename(used))
+            self.workload(["sh", "-c", script, *(each.replace("PATH", path) for each in arguments)])
+            self.assert_kept(used, True, script)
+
+    def test_a_path_that_only_the_pod_can_know_is_reported(self):
+        secret = {"name": "FROM", "valueFrom": {"secretKeyRef": {"name": "orders", "key": "from"}}}
+        for case in ((["standalone-job", "-s", "$(FROM)"], 0, True), (["standalone-job", "-s", "$(FROM)"], 1, False),
+                     (["sh", "-c", 'flink run -s "$(latest.sh)" a.jar'], 1, True),
+                     (["sh", "-c", "A=s3://b/c\nA=`latest.sh`\nstandalone-job.sh -Dexecution.savepoint.path=$A"], 0, True),
+                     (["sh", "-c", "kill -s $SIGNAL 1; flink run -p $FROM a.jar"], 0, False)):
+            self.renamed()
+            workload = self.workload(case[0])
+            workload["spec"]["template"]["spec"]["containers"][0]["env"] = [secret]
+            workload["status"] = {"readyReplicas": case[1]}
+            self.assertEqual(UNKNOWN in self.expire().output, case[2], self.explain(str(case)))
+
+    def test_an_example_in_a_readme_keeps_nothing(self):
+        path, used, _ = self.renamed()
+        self.kubernetes.api.store("configmaps", {"metadata": {"name": "conf"}, "data": {"README": f"flink run -s {path} a.jar"}})
+        self.kubernetes.add_workload("deployments", "orders", {}, [{"name": "conf", "configMap": {"name": "conf"}}])
+        self.assert_kept(used, False, "")
+
+    def test_a_replica_set_counts_unless_a_deployment_owns_it(self):
+        for owner, is_kept in (None, True), ("Rollout", True), ("Deployment", False):
+            _, used, _ = self.renamed()
+            self.workload(["standalone-job", "-s", used], "replicasets")["metadata"].update(
+                labels={"pod-template-hash": "1"}, ownerReferences=[{"kind": owner, "name": "orders", "controller": True}] if owner else [])
+            self.assert_kept(used, is_kept, owner)
+
+    def test_an_older_role_without_replica_sets_only_causes_a_warning(self):
+        self.renamed()
+        self.expire()  # records its scope
+        self.forbid("replicasets")
+        savepoint = self.savepoint("savepoint-cccccc-0123456789ab", days=40)
+        result = self.expire()
+        self.check(result.code == 0 and "replicasets without a Deployment" in result.output, "no warning")
+        self.assert_deleted(savepoint + "/_metadata")
+
+    def test_a_permanent_sweep_only_warns_without_the_permission_for_workloads(self):
+        leaked = self.state_file(f"{self.cp1}/{JOB_A}/shared")
+        self.checkpoint(f"{self.cp1}/{JOB_A}", 1)
+        self.clock.advance(wall=40 * DAY)
+        self.forbid("cronjobs")
+        result = self.prepare("gc", "run", f"{self.cp1}/{JOB_A}", "--ended", "--holdfast", *self.kubernetes.options, "--apply", "--yes", "--delete")
+        self.assertRegex(result.output, "not checked: .*cronjobs")
+        self.assert_deleted(leaked)
+
+    def test_the_daemons_purge_keeps_the_shared_files_of_a_workloads_trashed_checkpoint(self):
+        for is_renamed, is_awaited in (False, True), (True, True), (False, False):
+            self.sandbox.reset({"orphans.kubernetes": "true", "orphans.kubernetes.kubeconfig": self.sandbox.kubeconfig, "orphans.watch": "false", "orphans.interval": "1d",
+                                "gc.policy": "clean", "gc.interval": "1h"})
+            home = f"{self.cp1}/{JOB_A}"
+            shared = self.state_file(f"{home}/shared")
+            checkpoint = self.checkpoint(home, 1, [shared])
+            self.clock.advance(wall=40 * DAY)
+            self.prepare("checkpoints", "delete", checkpoint, "--ended", "--holdfast", *self.kubernetes.options, "--apply", "--yes")
+            self.later(lambda: PluginJob(self, "blue", JOB_A, self.cp1).complete(2))
+            self.sweep_after(2 * DAY)
+            self.assert_deleted(shared)
+            if is_awaited:
+                os.makedirs(path := f"{self.sandbox.work}/pod/restore")
+                self.workload(["standalone-job", "-s", path if is_renamed else checkpoint])
+            self.sweep_after(8 * DAY)
+            self.assertEqual(len(list(Path(self.storage.root).rglob(os.path.basename(shared)))), is_awaited, self.explain(f"{is_renamed}, {is_awaited}"))
