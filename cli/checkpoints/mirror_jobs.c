@@ -1,5 +1,6 @@
 #include "cli/checkpoints/mirror_jobs.h"
 
+#include "backends/common/json_buf.h"
 #include "base/memory.h"
 #include "base/mutant.h"
 #include "base/text.h"
@@ -51,6 +52,10 @@ static void on_named_job(struct hf_inventory *inventory, struct hf_inventory_job
         return;
     }
     const char *first = hf_json_text(other, "newest");
+    json_t *writers = hf_json_member(other, "writers");
+    if (json_object_size(writers) == 0)
+        json_object_set(writers, hf_location_name(first), json_object_get(other, "id"));
+    json_object_set_new(writers, hf_location_name(newest), json_string(job->history.job));
     if (strcmp(hf_json_text(other, "cluster"), cluster) != 0 ||
         strcmp(hf_json_text(other, "id"), job->history.job) != 0)
         json_object_set_new(
@@ -191,12 +196,14 @@ struct hf_mirror_job hf_cli_mirror_job(const struct hf_cli_mirror_jobs *jobs, si
     const json_t *names = names_of(jobs, index);
     const char *cluster = jobs->cli->opt.cluster_id;
     const bool has_several_jobs = is_contested(names) || has_foreign_checkpoint(&jobs->at[index]);
+    const json_t *writers = json_object_get(names, "writers");
 
     if (has_several_jobs || json_object_get(names, "also") != NULL)
         names = NULL;
     return (struct hf_mirror_job){.directory = jobs->at[index].directory,
                                   .owner = cluster,
                                   .has_several_jobs = has_several_jobs,
+                                  .writers = writers,
                                   .listed_id = jobs->at[index].listed_id,
                                   .listed_ms = jobs->at[index].listed_ms,
                                   .id = hf_text_or(jobs->at[index].id, hf_json_text(names, "id")),

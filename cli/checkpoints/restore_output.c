@@ -171,11 +171,12 @@ static void print_points(FILE *out, const json_t *entry)
     json_array_foreach(json_object_get(entry, "restore_points"), i, point)
     {
         char time[32];
-        hf_cli_print(out, "point     %s  checkpoint %lld, %s: %s\n",
+        const char *job = hf_json_text(point, "job");
+        hf_cli_print(out, "point     %s  checkpoint %lld%s%s, %s: %s\n",
                      hf_date_text((uint64_t)hf_json_int(point, "completed_ms"), HF_DATE_RFC3339,
                                   time, sizeof time),
-                     (long long)hf_json_int(point, "id"), hf_json_text(point, "state"),
-                     hf_json_text(point, "path"));
+                     (long long)hf_json_int(point, "id"), job[0] != '\0' ? " of job " : "", job,
+                     hf_json_text(point, "state"), hf_json_text(point, "path"));
     }
 }
 

@@ -3,7 +3,7 @@
 #include "base/text.h"
 #include "loop/clock.h"
 #include "maintenance/inventory/inventory.h"
-#include "maintenance/mirror/series.h"
+#include "maintenance/mirror/replaced_jobs.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -17,7 +17,8 @@ static const char *state_name(const struct hf_mirror_point *point)
     return point->missing_count > 0 || point->state == HF_POINT_DAMAGED ? "incomplete" : "complete";
 }
 
-static const char *warning_of(const struct hf_mirror_series *s, const struct hf_mirror_point *point)
+static const char *warning_of(const struct hf_mirror_series *s, const struct hf_mirror_point *point,
+                              const char *replaced)
 {
     const json_t *names = json_object_get(point->record, "job");
     const char *job = hf_json_text(names, "id");
@@ -28,7 +29,8 @@ static const char *warning_of(const struct hf_mirror_series *s, const struct hf_
     if (json_is_true(json_object_get(names, "is_ambiguous")))
         return "several jobs wrote to the original directory, and this checkpoint may be of any of "
                "them";
-    if (job[0] != '\0' && strcmp(job, hf_json_text(hf_mirror_series_names(s), "id")) != 0)
+    if (replaced == NULL && job[0] != '\0' &&
+        strcmp(job, hf_json_text(hf_mirror_series_names(s), "id")) != 0)
         return "an earlier job with another ID wrote this checkpoint to the same directory";
     for (size_t i = 0; i < s->file_count; i++) {
         if (s->files[i].is_claimed && hf_mirror_point_has(point, i))
@@ -66,17 +68,36 @@ static bool is_wanted(const struct hf_inventory *inventory, const struct hf_mirr
             hf_mirror_point_time(point) + inventory->min_age_ms <= hf_clock_wall_ms());
 }
 
+/* The job that the caller asks for, if another one has followed it in this series. Otherwise NULL. */
+static const char *replaced_job(const struct hf_inventory *inventory,
+                                const struct hf_mirror_series *s)
+{
+    if (inventory->job == NULL || inventory->job[0] == '\0' ||
+        strcmp(inventory->job, hf_json_text(hf_mirror_series_names(s), "id")) == 0)
+        return NULL;
+    for (size_t i = 0; i < s->point_count; i++) {
+        if (s->points[i].is_visible &&
+            strcmp(hf_mirror_point_job(&s->points[i]), inventory->job) == 0)
+            return inventory->job;
+    }
+    return NULL;
+}
+
 /* Fills both lists, newest first, and returns the job's names. A restore point without a record is
  * being deleted if there is a newer one. */
 static const json_t *list_points(const struct hf_inventory *inventory,
                                  const struct hf_mirror_series *s, const char *only, json_t *points,
                                  json_t *candidates)
 {
+    const char *replaced = replaced_job(inventory, s);
     const json_t *names = NULL;
     bool has_newer = false;
 
     for (size_t i = s->point_count; i-- > 0;) {
         const struct hf_mirror_point *point = &s->points[i];
+        const char *job = hf_mirror_point_job(point);
+        if (replaced != NULL && strcmp(job, replaced) != 0)
+            continue;
         names = names != NULL ? names : json_object_get(point->record, "job");
         if ((!point->is_visible && point->state != HF_POINT_CLAIMED) ||
             (!point->has_record && has_newer))
@@ -93,11 +114,13 @@ static const json_t *list_points(const struct hf_inventory *inventory,
                                       : inventory->has_min_age
                                           ? "it is the newest restore point of that age"
                                           : "it is the job's newest restore point in the mirror",
-                                      "warning", warning_of(s, point), "rival",
+                                      "warning", warning_of(s, point, replaced), "rival",
                                       only == NULL ? rival_of(inventory, s, point) : NULL));
         json_object_update_missing(json_array_get(candidates, json_array_size(candidates) - 1),
                                    each);
         json_object_set_new(each, "state", json_string(state_name(point)));
+        if (job[0] != '\0' && strcmp(job, hf_json_text(names, "id")) != 0)
+            json_object_set_new(each, "job", json_string(job));
         json_array_append(points, each);
     }
     return names;
@@ -127,7 +150,9 @@ enum hf_status hf_inventory_of_mirror(struct hf_inventory *inventory, const char
         status == HF_OK ? list_points(inventory, &series, point, points, candidates) : NULL;
     char named[HF_GC_JOB_SIZE + 1];
     job_id_of(uri, named);
-    const char *id = names != NULL ? hf_json_text(names, "id") : named;
+    const char *id = names != NULL
+                         ? hf_text_or(replaced_job(inventory, &series), hf_json_text(names, "id"))
+                         : named;
     struct hf_inventory_job job = {
         .history = {.job = id, .recorded = candidates, .spans_runs = true},
         .state = "mirrored",

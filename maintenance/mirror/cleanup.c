@@ -8,6 +8,7 @@
 #include "maintenance/mirror/grace.h"
 #include "maintenance/mirror/inspection.h"
 #include "maintenance/mirror/keep_notes.h"
+#include "maintenance/mirror/replaced_jobs.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -104,30 +105,6 @@ static bool is_kept_for_period(const struct hf_mirror_series *s, size_t index,
            begins_period(s, index, retention->every_ms);
 }
 
-/* "": no HA source has shown the job. */
-static const char *job_of(const struct hf_mirror_point *point)
-{
-    const json_t *names = json_object_get(point->record, "job");
-
-    return json_object_get(names, "is_assumed") == NULL ? hf_json_text(names, "id") : "";
-}
-
-/* In a directory without a job ID, another job can follow, and nothing shows whether it has this job's state. */
-static bool is_last_of_replaced_job(const struct hf_mirror_series *s, size_t index)
-{
-    const char *job = job_of(&s->points[index]);
-    bool is_replaced = false;
-
-    for (size_t i = index + 1; i < s->point_count; i++) {
-        if (s->points[i].state != HF_POINT_COMPLETE)
-            continue;
-        if (strcmp(job_of(&s->points[i]), job) == 0)
-            return false;
-        is_replaced = true;
-    }
-    return is_replaced && job[0] != '\0' && !HF_MUTANT(mirror_forgets_replaced_job);
-}
-
 static bool has_expired(const struct hf_mirror_series *s, size_t index,
                         const struct hf_mirror_retention *retention, struct newer *newer)
 {
@@ -142,7 +119,7 @@ static bool has_expired(const struct hf_mirror_series *s, size_t index,
         return newer->checkpoints + (HF_MUTANT(mirror_counts_attempts) ? newer->attempts : 0) >
                    retention->count &&
                !is_kept_for_period(s, index, retention, newer) &&
-               !is_last_of_replaced_job(s, index);
+               !hf_mirror_is_last_of_replaced_job(s, index);
     case HF_POINT_UNUSABLE:
         return newer->newest != NULL && newer->checkpoints >= retention->count &&
                !is_kept_for_period(s, index, retention, newer);

@@ -23,6 +23,7 @@
 #include "maintenance/storage/files_object.h"
 #include "maintenance/storage/mounts.h"
 
+#include <inttypes.h>
 #include <string.h>
 #include <uv.h>
 
@@ -439,17 +440,46 @@ static bool is_covered(const struct hf_mirror_series *s, const json_t *record)
 
 /* ---------------------------------------------------------------------------- one checkpoint */
 
-/* Without a job ID, the previous names stay only while the checkpoint IDs continue. */
-static bool is_ambiguous(const struct run *r, uint64_t id, const char *digest)
+/* The newest restore point if the checkpoint's ID does not continue it, or NULL. */
+static const struct hf_mirror_point *point_before_restart(const struct run *r, uint64_t id,
+                                                          const char *digest)
 {
     const struct hf_mirror_point *newest = hf_mirror_series_newest(&r->series);
-    const json_t *record = newest != NULL ? newest->record : NULL;
 
-    return r->job->has_several_jobs ||
-           (hf_text_or(r->job->id, NULL) == NULL &&
-            hf_json_text(json_object_get(record, "job"), "id")[0] != '\0' &&
-            id <= (uint64_t)hf_json_int(record, "checkpoint") &&
-            strcmp(digest, hf_json_text(record, "sha256")) != 0);
+    return newest != NULL && id <= (uint64_t)hf_json_int(newest->record, "checkpoint") &&
+                   strcmp(digest, hf_json_text(newest->record, "sha256")) != 0
+               ? newest
+               : NULL;
+}
+
+/* Without a job ID, the previous names stay only while the checkpoint IDs continue. The marks are for replaced_jobs.h. */
+static void mark_job(const struct run *r, uint64_t id, const char *digest, json_t *names)
+{
+    static const char *const inherited[] = {"id",        "name",    "cluster", "flink_version",
+                                            "directory", "resource"};
+    const struct hf_mirror_job *job = r->job;
+    const struct hf_mirror_point *before = point_before_restart(r, id, digest);
+    const json_t *previous = before != NULL ? json_object_get(before->record, "job") : NULL;
+    const bool was_named = hf_json_text(previous, "id")[0] != '\0';
+    const bool is_named = hf_text_or(job->id, NULL) != NULL;
+    char name[32];
+
+    json_object_del(names, "is_ambiguous");
+    json_object_del(names, "is_assumed");
+    json_object_del(names, "writer");
+    if (job->has_several_jobs || (!is_named && was_named)) {
+        for (size_t i = 0; i < HF_COUNT_OF(inherited); i++)
+            json_object_del(names, inherited[i]);
+        json_object_set_new(names, "is_ambiguous", json_true());
+    } else if (!is_named && json_object_get(names, "id") != NULL) {
+        json_object_set_new(names, "is_assumed", json_true());
+    }
+    snprintf(name, sizeof name, "chk-%" PRIu64, id);
+    if (job->has_several_jobs)
+        json_object_set_new(names, "writer",
+                            json_string(hf_text_or(hf_json_text(job->writers, name), "unlisted")));
+    else if (before != NULL && !was_named && json_object_get(previous, "writer") == NULL)
+        json_object_set_new(names, "follows", json_string(before->name));
 }
 
 static json_t *names_of(const struct run *r, uint64_t id, const char *digest)
@@ -464,16 +494,7 @@ static json_t *names_of(const struct run *r, uint64_t id, const char *digest)
     json_t *names = json_object();
 
     json_object_update(names, hf_mirror_series_names(&r->series));
-    json_object_del(names, "is_ambiguous");
-    json_object_del(names, "is_assumed");
-    if (is_ambiguous(r, id, digest)) {
-        for (size_t i = 0; i < HF_COUNT_OF(texts); i++)
-            json_object_del(names, texts[i][0]);
-        json_object_del(names, "resource");
-        json_object_set_new(names, "is_ambiguous", json_true());
-    } else if (hf_text_or(job->id, NULL) == NULL && json_object_get(names, "id") != NULL) {
-        json_object_set_new(names, "is_assumed", json_true());
-    }
+    mark_job(r, id, digest, names);
     for (size_t i = 0; i < HF_COUNT_OF(texts); i++) {
         if (hf_text_or(texts[i][1], NULL) != NULL)
             json_object_set_new(names, texts[i][0], json_string(texts[i][1]));

@@ -89,6 +89,8 @@ struct hf_mirror_job {
     const json_t *resource;
     /* The checkpoint may be of any of several jobs, so no previous value stays. */
     bool has_several_jobs;
+    /* With `has_several_jobs`: {"chk-N": the ID of the job whose newest checkpoint that is}. May be NULL. */
+    const json_t *writers;
     /* The job's newest checkpoint by an HA source, or 0. A listing ignores earlier ones with a higher ID, as another job's. */
     uint64_t listed_id, listed_ms;
     /* A listing ignores the checkpoints that were written later. 0: none is ignored. */

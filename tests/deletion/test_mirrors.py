@@ -756,6 +756,37 @@ class JobsFromMirrors(MirrorScenario):
         self.assertEqual(self.numbers(), [2, 8])
         self.assertIn("warning", self.holdfast("checkpoints", "restore-advice", "--folder", self.uri(self.to)).output)
 
+    def mirror_in_turn(self, *checkpoints):
+        """Each is (the listed jobs with their newest checkpoints, the checkpoint that is written)."""
+        paths = {}
+        for listed, number in checkpoints:
+            self.storage.snapshot()
+            self.clock.advance(wall=HOUR)
+            paths[number] = self.complete(number, job=self.cp1)
+            for cluster, job in ("blue", JOB_A), ("green", JOB_B):
+                self.zookeeper.drop(cluster)
+                if job in listed:
+                    self.store_job(self.zookeeper, cluster, job, paths[listed[job]])
+            self.holdfast(*self.line(), *self.zookeeper.options)
+
+    def test_the_final_checkpoint_of_a_job_remains_although_it_was_copied_after_its_end(self):
+        self.mirror_in_turn(({JOB_A: 12}, 12), ({}, 17), ({}, 18), *(({JOB_B: each}, each) for each in (1, 2, 19, 20)))
+        self.assertEqual(self.numbers(), [12, 18, 20], self.explain(""))
+        for job, number in (JOB_A, 18), (JOB_B, 20):
+            self.assertRegex(self.prepare("checkpoints", "restore-advice", self.uri(self.to), job).output, f"-s [^ ]*Z-{number}-")
+        self.assertIn(f"checkpoint 18 of job {JOB_A}", self.prepare("checkpoints", "restore-advice", self.uri(self.to), "--all").output)
+
+    def test_each_of_two_concurrent_jobs_keeps_its_last_restore_point(self):
+        self.mirror_in_turn(({JOB_A: 11}, 11), ({JOB_A: 11, JOB_B: 1}, 1), ({JOB_A: 12, JOB_B: 1}, 12), ({JOB_A: 12, JOB_B: 2}, 2),
+                            ({JOB_A: 12}, 3), *(({JOB_A: each}, each) for each in (13, 14, 15)))
+        self.assertEqual(self.numbers(), [2, 3, 15], self.explain(""))
+
+    def test_without_a_source_the_restore_point_before_the_last_restart_of_the_ids_remains(self):
+        self.mirror_in_turn(*(({}, each) for each in (7, 8, 1, 2, 9, 10)))
+        self.assertEqual(self.numbers(), [8, 10], self.explain(""))
+        self.mirror_in_turn(({}, 3), ({}, 4))
+        self.assertEqual(self.numbers(), [10, 4], self.explain(""))
+
     def test_a_mirrors_directory_remains_for_an_unlisted_job_that_has_only_jars(self):
         series = os.path.dirname(self.mirrored(1))
         self.storage.snapshot()

@@ -1,0 +1,14 @@
+/* maintenance/mirror/replaced_jobs.h: in a directory without a job ID, another job can follow, and nothing shows whether it has
+ * its predecessor's state. The predecessor's last restore point therefore does not expire. This module does no I/O. */
+#ifndef HF_MAINTENANCE_MIRROR_REPLACED_JOBS_H
+#define HF_MAINTENANCE_MIRROR_REPLACED_JOBS_H
+
+#include "maintenance/mirror/series.h"
+
+/* The ID of the job that has written the checkpoint, as far as known. "unlisted": a source lists other jobs in the
+ * directory. "": no source has shown a job. */
+const char *hf_mirror_point_job(const struct hf_mirror_point *point);
+/* True for at most two restore points of each job ID, and two of the jobs that no source has listed. */
+bool hf_mirror_is_last_of_replaced_job(const struct hf_mirror_series *series, size_t index);
+
+#endif
