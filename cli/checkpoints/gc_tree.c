@@ -224,6 +224,8 @@ static json_t *plan_of(const struct hf_gc_tree *t, bool lists_all_jobs)
         json_pack("{s:o, s:o, s:o*, s:o, s:I}", "jobs", jobs, "others", others, "kept_jobs", kept,
                   "delete", sum_of((struct hf_survey_sum){t->planned.files, t->planned.bytes}),
                   "skipped", (json_int_t)survey->skipped);
+    if (survey->not_checked[0] != '\0')
+        json_object_set_new(plan, "not_checked", hf_survey_text_json(survey->not_checked));
     return hf_gc_add_extent(plan, &survey->extent);
 }
 

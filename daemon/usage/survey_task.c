@@ -376,6 +376,10 @@ static void log_omission(const struct survey_task *task)
     if (cause[0] != '\0')
         hf_log_warn("retention.not_searched", "directory=%s cause=%s",
                     hf_log_quote(task->order.directory.uri).text, hf_log_quote(cause).text);
+    if (task->survey->not_checked[0] != '\0')
+        hf_log_warn("retention.not_checked", "directory=%s cause=%s",
+                    hf_log_quote(task->order.directory.uri).text,
+                    hf_log_quote(task->survey->not_checked).text);
 }
 
 static void retain(struct survey_task *task)

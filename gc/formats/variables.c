@@ -72,6 +72,8 @@ static bool append(struct expansion *x, const char *text, size_t size)
             return false;
         const char *value = NULL;
         bool is_set = x->variables->get(x->variables->arg, name, &value);
+        if (is_set && value != NULL && value[0] == '\0' && instead.data != NULL)
+            is_set = false;
         const char *by = is_set ? value : (const char *)instead.data;
         if (by == NULL) {
             memcpy(x->variables->unknown, name, strlen(name) + 1);

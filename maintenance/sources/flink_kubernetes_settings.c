@@ -42,7 +42,7 @@ struct reading {
     char beside[HF_FLINK_UNREAD_MAX + 1];
     bool failed;
     /* If set, it receives each word. */
-    void (*visit)(void *arg, const char *word);
+    hf_flink_word_visit visit;
     void *arg;
     /* If set, this option is read instead of the cluster-ids. */
     struct hf_flink_pod_option *option;
@@ -168,25 +168,22 @@ static void take_id(struct reading *r, const char *text, size_t size, bool is_fl
     r->failed = r->failed || json_array_append_new(r->out->ids, json_string(start)) != 0;
 }
 
-/* A word with an unknown variable is visited as it is. */
 static void visit_words(const struct reading *r, const char *text)
 {
     static const char separators[] = " \t\r\n'\";";
-    struct hf_variables variables = {.get = variable_get, .arg = r->variables};
     char word[WORD_SIZE];
 
     for (size_t size; *text != '\0'; text += size) {
         size = strcspn(text, separators);
         if (size == 0) {
             if (*text++ == '\n')
-                r->visit(r->arg, "\n");
+                r->visit(r->arg, "\n", r->variables);
             continue;
         }
-        if (!hf_variables_expand(&variables, text, size, word, sizeof word))
-            snprintf(word, sizeof word, "%.*s", (int)size, text);
-        r->visit(r->arg, word);
+        snprintf(word, sizeof word, "%.*s", (int)size, text);
+        r->visit(r->arg, word, r->variables);
     }
-    r->visit(r->arg, "");
+    r->visit(r->arg, "", r->variables);
 }
 
 /* Takes the last "KEY=VALUE" or "KEY: VALUE" outside a comment. */
@@ -252,8 +249,8 @@ static void take_pair(struct reading *r, const char *name, const char *value, bo
                 hf_flink_setting_is_called(name, "kubernetesclusterid") ||
                     hf_flink_setting_is_called(name, "highavailabilityclusterid"));
     if (r->visit != NULL) {
-        r->visit(r->arg, name);
-        r->visit(r->arg, "=");
+        r->visit(r->arg, name, r->variables);
+        r->visit(r->arg, "=", r->variables);
     }
     take_text(r, value, is_file);
 }
@@ -305,6 +302,8 @@ static void set_variable(struct reading *r, const char *name, const char *value)
                                          value != NULL ? json_string(value) : json_null()) != 0;
     if (value != NULL)
         take_pair(r, name, value, false);
+    else if (r->visit != NULL && !hf_flink_setting_is_called(name, "clusterid"))
+        take_pair(r, name, "$?", false);
 }
 
 /* One entry of `env`, with its value or a reference to it. */
@@ -351,6 +350,13 @@ static void take_environment(struct reading *r, const json_t *container)
         if (secret != NULL)
             note_unread(r, "part of its environment is in Secret %.100s, which is not read",
                         hf_json_text(secret, "name"));
+        /* An empty value is often the default for that of a later Secret. */
+        json_object_foreach(r->variables, key, value)
+        {
+            if (secret != NULL && r->visit != NULL && json_is_string(value) &&
+                json_string_length(value) == 0)
+                r->failed |= json_object_set_new(r->variables, key, json_null()) != 0;
+        }
         const json_t *data = map_data(r, json_object_get(item, "configMapRef"));
         json_object_foreach((json_t *)(uintptr_t)data, key, value)
         {
@@ -517,7 +523,7 @@ static bool read_all(struct reading r)
 }
 
 bool hf_flink_settings_visit(struct hf_flink_settings *settings, const struct hf_flink_pod *pod,
-                             void (*visit)(void *arg, const char *word), void *arg, json_t *files)
+                             hf_flink_word_visit visit, void *arg, json_t *files)
 {
     return read_all(
         (struct reading){.from = settings, .pod = pod, .visit = visit, .arg = arg, .files = files});

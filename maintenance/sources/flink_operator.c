@@ -198,6 +198,14 @@ static void add_job(const struct listing *l, const char *id, const json_t *spec,
     hf_roots_add(l->roots, &root);
 }
 
+static void on_argument_path(void *listing, const struct hf_workload_path *found)
+{
+    const struct listing *l = listing;
+
+    if (l->workloads != HF_WORKLOAD_ROOTS_IN_MIRRORS || hf_mirror_series_part(found->path) != NULL)
+        add_restore_path(l, found->path);
+}
+
 /* A FlinkDeployment or a FlinkSessionJob. */
 static enum hf_status visit_job(void *arg, json_t *item)
 {
@@ -215,6 +223,9 @@ static enum hf_status visit_job(void *arg, json_t *item)
         .source = "kubernetes", .cluster = cluster, .job = hf_observation_is_id(job) ? job : ""};
     const size_t first = l->roots->count;
     add_spec(l, spec);
+    if (l->workloads != HF_WORKLOAD_ROOTS_NONE &&
+        !hf_flink_argument_paths(hf_kube_below(spec, "job", "args"), on_argument_path, l))
+        return HF_NO_MEMORY;
     const size_t spec_end = l->roots->count;
     add_status(l, status);
     mark_start(l, spec, status, first, spec_end);
@@ -327,29 +338,39 @@ enum hf_status hf_flink_list_optional(struct hf_kube_client *client, const char 
     return is_absent ? HF_OK : status;
 }
 
-/* Roles from before version 0.8.1 do not cover ReplicaSets, so a missing permission stops no run, and is not recorded in
- * the scope. An unreadable ConfigMap counts against the Deployments. */
-static void add_replica_sets(struct hf_kube_client *client, struct listing *l,
-                             const char *namespace_)
+/* False: the permission is missing. */
+static bool list_replica_sets(struct hf_kube_client *client, struct listing *l,
+                              const char *namespace_)
 {
     static const char group[] = "/apis/apps/v1";
     char path[NAME_SIZE];
     struct hf_kube_list list = {.path = path, .visit = visit_workload, .arg = l};
     struct hf_error err = {0};
 
-    l->resource = "deployments";
-    if (l->fallback != NULL &&
-        hf_kubernetes_scope_is_partial(&l->roots->services.kubernetes, l->resource))
-        namespace_ = l->fallback;
     snprintf(path, sizeof path, "%s%s%s/replicasets", group,
              namespace_ != NULL ? "/namespaces/" : "", hf_text_or(namespace_, ""));
     const enum hf_status status = hf_flink_list_optional(client, group, &list, &err);
     if (status == HF_FORBIDDEN && list.code == 403)
-        hf_roots_warn(l->roots, "replicasets without a Deployment (no permission to list them)");
-    else if (status == HF_INVALID && list.code == 0)
+        return false;
+    if (status == HF_INVALID && list.code == 0)
         hf_roots_warn(l->roots, "replicasets (not in the files)");
     else if (status != HF_OK)
         hf_roots_fail(l->roots, status, "cannot list replicasets: %s", err.text);
+    return true;
+}
+
+/* The roles for version 0.8.0 do not cover ReplicaSets, so a missing permission stops no run, and is not recorded in
+ * the scope. An unreadable ConfigMap counts against the Deployments. */
+static void add_replica_sets(struct hf_kube_client *client, struct listing *l,
+                             const char *namespace_)
+{
+    l->resource = "deployments";
+    if (list_replica_sets(client, l, namespace_))
+        return;
+    if (l->fallback == NULL || !list_replica_sets(client, l, l->fallback))
+        hf_roots_warn(l->roots, "replicasets without a Deployment (no permission to list them)");
+    else if (!hf_kubernetes_scope_is_partial(&l->roots->services.kubernetes, l->resource))
+        hf_roots_warn(l->roots, "the replicasets of other namespaces (no permission)");
 }
 
 /* One such workload must not stop the cleanups of all teams, because it can exist for ever. */

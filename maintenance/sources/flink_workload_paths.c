@@ -1,6 +1,7 @@
 #include "maintenance/sources/flink_workload_paths.h"
 
 #include "backends/kubernetes/kubernetes_json.h"
+#include "base/text.h"
 #include "maintenance/sources/restore_words.h"
 
 #include <string.h>
@@ -122,4 +123,25 @@ bool hf_flink_workload_paths(struct hf_flink_settings *settings, const json_t *w
         json_decref(ids.ids);
     }
     return is_read && !s.has_failed;
+}
+
+bool hf_flink_argument_paths(const json_t *arguments, hf_workload_path_visit visit, void *arg)
+{
+    json_auto_t *paths = json_object();
+    json_auto_t *variables = json_object();
+    struct hf_restore_words s = {.paths = paths, .variables = variables};
+    const char *path;
+    json_t *is_renamed;
+
+    for (size_t i = 0; i < json_array_size(arguments); i++) {
+        hf_restore_words_take(&s, hf_text_or(json_string_value(json_array_get(arguments, i)), ""),
+                              NULL);
+        hf_restore_words_take(&s, "", NULL);
+    }
+    json_object_foreach(paths, path, is_renamed)
+    {
+        if (json_is_false(is_renamed))
+            visit(arg, &(struct hf_workload_path){.path = path});
+    }
+    return !s.has_failed;
 }

@@ -4,11 +4,11 @@
 #include "base/text.h"
 #include "base/uri.h"
 #include "gc/files.h"
-#include "gc/formats/variables.h"
 #include "gc/paths.h"
 #include "maintenance/mirror/series.h"
 #include "maintenance/sources/flink_conf.h"
 #include "maintenance/sources/flink_kubernetes_settings.h"
+#include "maintenance/sources/script_variables.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -37,7 +37,7 @@ static bool is_program(const char *path)
 {
     const char *suffix = hf_text_or(strrchr(path, '.'), "");
 
-    return strcmp(suffix, ".sh") == 0 || strcmp(suffix, ".jar") == 0;
+    return strcmp(suffix, ".sh") == 0 || strcmp(suffix, ".jar") == 0 || strcmp(suffix, ".py") == 0;
 }
 
 bool hf_restore_words_is_relative(const char *text)
@@ -72,7 +72,7 @@ static bool may_be_data(const char *path)
             return false;
     }
     return (hf_uri_local_path(path) != NULL || strncmp(path + strspn(path, "."), "/", 1) == 0 ||
-            strcasestr(path, "point") != NULL) &&
+            strcasestr(path, "point") != NULL || strstr(path, "/chk-") != NULL) &&
            !is_program(path);
 }
 
@@ -90,8 +90,10 @@ static bool is_restore_option(const struct hf_restore_words *s, const char *key,
     char nested[2 * HF_RESTORE_KEY_SIZE];
 
     if (is_short_option(key))
-        return s->owner == HF_OPTION_OF_FLINK ||
-               (s->owner == HF_OPTION_OF_ANY && may_be_data(path));
+        return !s->is_in_substitution &&
+               (s->owner == HF_OPTION_OF_FLINK ||
+                (s->owner == HF_OPTION_OF_ANY &&
+                 (may_be_data(path) || (s->is_assigned && path[0] == '$'))));
     snprintf(nested, sizeof nested, "%s%s", s->section, key);
     return hf_flink_setting_is_called(key, "fromsavepoint") ||
            hf_flink_setting_is_called(key, "executionsavepointpath") ||
@@ -109,7 +111,7 @@ static bool is_yaml_key(const char *word)
 /* The job's own arguments follow its JAR, unless an option names that. */
 static bool is_jar_of_job(const struct hf_restore_words *s, const char *word)
 {
-    return s->has_client && strstr(word, ".jar") != NULL &&
+    return s->has_client && strcasestr(word, word[0] == '$' ? "jar" : ".jar") != NULL &&
            (s->previous[0] != '-' || strcmp(s->previous, "-d") == 0);
 }
 
@@ -119,7 +121,11 @@ static void note_word(struct hf_restore_words *s, const char *word)
     const bool is_client = strcmp(word, "run") == 0 || strcmp(word, "run-application") == 0;
     const bool is_option = word[0] == '-' || strcmp(word, "!") == 0;
 
+    s->is_in_substitution =
+        !is_client && strchr(word, ')') == NULL && strstr(word, "standalone-job") == NULL &&
+        (s->is_in_substitution || (s->owner == HF_OPTION_OF_FLINK && strstr(word, "$(") != NULL));
     s->has_client |= is_client;
+    s->is_assigned = (s->is_assigned && s->distance == 0) || word[strcspn(word, "=/")] == '=';
     s->has_stop = !is_client && (s->has_stop || strcmp(word, "stop") == 0);
     if (is_client || strstr(word, "standalone-job") != NULL)
         s->owner = HF_OPTION_OF_FLINK;
@@ -164,12 +170,15 @@ struct setting {
     bool is_adjacent;
     bool has_separator;
     bool is_computed;
+    /* A bracket or a comma follows it, as in program code. */
+    bool has_punctuation;
 };
 
 /* Almost any word can be a relative path, so it counts only where prose and program code cannot be. */
 static bool has_relative_path(const struct hf_restore_words *s, const struct setting *t)
 {
-    if (!t->is_adjacent || !hf_restore_words_is_relative(t->value))
+    if (!t->is_adjacent || !hf_restore_words_is_relative(t->value) ||
+        (t->has_punctuation && t->key[0] != '-' && strchr(t->value, '/') == NULL))
         return false;
     if (is_short_option(t->key))
         return s->owner == HF_OPTION_OF_FLINK || t->value[0] == '.' ||
@@ -188,7 +197,10 @@ static void take_setting(struct hf_restore_words *s, const struct setting *t)
     const char *slash = strrchr(path, '/');
     const char *name = slash != NULL ? slash + 1 : path;
     const bool is_absolute = path[0] == '/' || strstr(path, ":/") != NULL;
-    const bool is_restored = !s->is_in_comment && is_restore_option(s, t->key, path);
+    /* A program follows an option whose value is empty, and "path/to" is in a usage text. */
+    const bool is_restored = s->comment == HF_IN_CODE && is_restore_option(s, t->key, path) &&
+                             (path[0] == '$' || !is_program(path)) &&
+                             strstr(path, "path/to/") == NULL;
 
     if (is_absolute && is_snapshot_name(name))
         add_path(s, path, false);
@@ -197,91 +209,107 @@ static void take_setting(struct hf_restore_words *s, const struct setting *t)
     else if (is_restored && (is_absolute || has_relative_path(s, t)) &&
              !HF_MUTANT(workloads_need_snapshot_names))
         add_path(s, path, true);
-    s->has_unknown_path |=
-        is_restored && t->is_adjacent && t->is_computed && !is_savepoint_name(name);
+    s->has_unknown_path |= is_restored && t->is_adjacent && t->is_computed &&
+                           (strchr(path, '$') == NULL || !is_savepoint_name(name));
 }
 
 static void assign(struct hf_restore_words *s, const struct setting *t)
 {
+    static const char *const readers[] = {"read", "-r", "for"};
     const size_t size = strcspn(t->key, "=");
 
-    if (t->key[size] != '=' || !t->is_adjacent || s->is_in_comment)
+    if (!t->is_adjacent || s->comment != HF_IN_CODE)
         return;
-    if (t->is_computed)
-        s->has_failed |= json_object_set_nocheck(s->variables, t->key, json_true()) != 0;
-    if (t->value[0] != '\0' &&
-        (!t->is_computed || t->value[0] == '/' || strstr(t->value, ":/") != NULL))
-        s->has_failed |= json_object_setn_new_nocheck(s->variables, t->key, size,
-                                                      json_string_nocheck(t->value)) != 0;
+    if (strcmp(t->key + size, "=") == 0)
+        s->has_failed |= !hf_script_assign(s->variables, t->key, size, t->value, t->is_computed);
+    else if (is_one_of(t->key, readers, HF_COUNT_OF(readers)))
+        s->has_failed |= !hf_script_assign(s->variables, t->value, strlen(t->value), "", true);
 }
 
-/* The word is a value, or KEY=VALUE. A value in a list of arguments follows its option at a distance of 1. */
+/* The word is a value, KEY=VALUE, or "-sPATH". A value in a list of arguments follows its option at a distance of 1. */
 static void take_word(struct hf_restore_words *s, const char *word, bool is_computed)
 {
-    const size_t size = strcspn(word, "=/");
-    const bool has_key = word[size] == '=';
+    const bool is_joined = s->owner == HF_OPTION_OF_FLINK && strncmp(word, "-s", 2) == 0 &&
+                           word[2] != '\0' &&
+                           (strchr("/=", word[2]) != NULL || strstr(word, ":/") != NULL);
+    const size_t size = is_joined ? 1 : strcspn(word, "=/");
+    const bool has_key = is_joined || word[size] == '=';
+    const char *value = has_key ? word + size + 1 + (is_joined && word[2] == '=') : word;
     const char *last = s->previous + strlen(s->previous) - (s->previous[0] != '\0');
     char key[HF_RESTORE_KEY_SIZE];
     struct setting t = {
         .key = has_key ? key : s->previous,
         .is_adjacent = has_key || s->distance <= (s->previous[0] == '-' && *last != '='),
         .has_separator = has_key || s->has_separator || *last == '=' || *last == ':',
-        .is_computed = is_computed};
+        .is_computed = is_computed,
+        .has_punctuation = strpbrk(value, ")]},") != NULL};
 
     snprintf(key, sizeof key, "%.*s", (int)size + 1, word);
-    clean_path(has_key ? word + size + 1 : word, t.value);
+    clean_path(value, t.value);
     take_setting(s, &t);
     assign(s, &t);
 }
 
-struct lookup {
-    const json_t *variables;
-    bool *is_computed;
-};
-
-static bool get_variable(const void *arg, const char *name, const char **out_value)
+/* The comments of a shell and of YAML, and those of SQL at the start of a line. */
+static void note_comment(struct hf_restore_words *s, const char *word)
 {
-    const struct lookup *lookup = arg;
-    char mark[HF_VARIABLE_NAME_SIZE + 1];
-
-    snprintf(mark, sizeof mark, "%s=", name);
-    *lookup->is_computed |= json_object_get(lookup->variables, mark) != NULL;
-    *out_value = json_string_value(json_object_get(lookup->variables, name));
-    return *out_value != NULL;
+    if (s->comment == HF_IN_BLOCK_COMMENT)
+        s->comment = strstr(word, "*/") != NULL ? HF_IN_CODE : s->comment;
+    else if (word[0] == '#' || (!s->is_in_line && strcmp(word, "--") == 0))
+        s->comment = HF_IN_LINE_COMMENT;
+    else if (!s->is_in_line && strcmp(word, "/*") == 0)
+        s->comment = HF_IN_BLOCK_COMMENT;
+    s->is_in_line = true;
 }
 
-void hf_restore_words_take(void *arg, const char *word)
+static void end_line(struct hf_restore_words *s, bool is_end_of_text)
 {
-    static const char *const separators[] = {"=", ":", ">", ">-", "|", "|-"};
-    struct hf_restore_words *s = arg;
-    const bool was_continued = s->is_continued;
-    char expanded[HF_GC_FILES_PATH_MAX];
-    bool is_computed = false;
-    struct hf_variables variables = {.get = get_variable,
-                                     .arg = &(struct lookup){s->variables, &is_computed}};
+    if (is_end_of_text || s->comment == HF_IN_LINE_COMMENT)
+        s->comment = HF_IN_CODE;
+    if (is_end_of_text || !s->is_continued) {
+        s->distance += is_end_of_text ? 1 : 2;
+        s->is_in_line = s->is_in_substitution = false;
+    }
+    s->is_continued = false;
+}
 
-    s->is_continued = strcmp(word, "\\") == 0;
+void hf_restore_words_take(void *arg, const char *word, const json_t *environment)
+{
+    static const char *const separators[] = {"=", ":", ":\\", ">", ">-", "|", "|-"};
+    struct hf_restore_words *s = arg;
+    struct hf_script_word expanded;
+
     if (word[0] == '\0' || word[0] == '\n') {
-        s->is_in_comment = false;
-        s->distance += word[0] == '\0' ? 1 : was_continued ? 0 : 2;
+        end_line(s, word[0] == '\0');
         return;
     }
-    s->is_in_comment |= word[0] == '#';
+    s->is_continued = strcmp(word, "\\") == 0;
     if (s->is_continued || is_one_of(word, separators, HF_COUNT_OF(separators))) {
         s->has_separator |= word[0] == '=' || word[0] == ':';
+        s->is_in_line &= word[0] != '=';
         return;
     }
-    if (strpbrk(word, "$`") != NULL) {
-        const bool is_known =
-            hf_variables_expand(&variables, word, strlen(word), expanded, sizeof expanded);
-        word = is_known ? expanded : word;
-        is_computed |= !is_known;
-        s->has_unknown_variable |= !is_known;
-        s->has_parameter |= !is_known && variables.unknown[0] >= '1' && variables.unknown[0] <= '9';
-    }
-    take_word(s, word, is_computed);
-    if (!s->is_in_comment)
-        note_word(s, word);
+    if (strcmp(word, "--") == 0)
+        s->owner = HF_OPTION_OF_ANY;
+    note_comment(s, word);
+    hf_script_word_expand(s->variables, environment, word, &expanded);
+    s->has_unknown_variable |= expanded.is_computed;
+    s->has_parameter |= expanded.has_parameter;
+    for (size_t i = 0; i < expanded.count; i++)
+        take_word(s, expanded.values[i], expanded.is_computed);
+    if (s->comment != HF_IN_CODE)
+        return;
+    note_word(s, expanded.values[0]);
+    /* An empty variable ends the setting. In `KEY="$NAME"`, the variable is the next word. */
+    if (word[strlen(word) - 1] != '=' && strcmp(s->previous + strcspn(s->previous, "="), "=") == 0)
+        s->previous[0] = '\0';
+}
+
+static bool may_be_restore_argument(const char *previous, const char *path)
+{
+    return (previous[0] != '-' || strcmp(previous, "--") == 0 ||
+            strcasestr(previous, "restore") != NULL) &&
+           strpbrk(path, " \n$=") == NULL && strchr(path, '/') != NULL && may_be_data(path);
 }
 
 void hf_restore_words_take_arguments(struct hf_restore_words *s, const json_t *arguments,
@@ -292,12 +320,10 @@ void hf_restore_words_take_arguments(struct hf_restore_words *s, const json_t *a
     for (size_t i = first;
          s->has_unknown_path && s->has_parameter && i < json_array_size(arguments); i++) {
         const char *word = hf_text_or(json_string_value(json_array_get(arguments, i)), "");
-        char path[HF_GC_FILES_PATH_MAX];
-        clean_path(word, path);
-        if ((previous[0] != '-' || strcmp(previous, "--") == 0) && strpbrk(path, " \n$=") == NULL &&
-            hf_uri_local_path(path) != NULL && may_be_data(path) &&
-            !is_snapshot_name(strrchr(path, '/') + 1))
-            add_path(s, path, true);
+        struct setting t = {.key = "--fromSavepoint", .is_adjacent = true, .has_separator = true};
+        clean_path(word, t.value);
+        if (may_be_restore_argument(previous, t.value))
+            take_setting(s, &t);
         previous = word;
     }
 }

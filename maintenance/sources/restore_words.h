@@ -17,7 +17,7 @@ struct hf_restore_words {
     bool has_unknown_path;
     /* A script reads its arguments, as in "$1". */
     bool has_parameter;
-    /* {name: value} of the variables that a script has assigned. "name=" marks one that also gets an unknown value. */
+    /* Of script_variables.h. */
     json_t *variables;
     /* What the preceding words have shown. `section` is the last YAML key that had nested keys. */
     char previous[HF_RESTORE_KEY_SIZE], section[HF_RESTORE_KEY_SIZE];
@@ -26,14 +26,19 @@ struct hf_restore_words {
     bool has_separator, is_continued;
     /* Whose option a "-s" would be. A wrapper script or a variable can pass it on to Flink. */
     enum { HF_OPTION_OF_ANY, HF_OPTION_OF_FLINK, HF_OPTION_OF_ANOTHER_PROGRAM } owner;
-    bool is_in_comment, has_client;
+    /* In a "$(...)" among the options of Flink's command. */
+    bool is_in_substitution;
+    /* The line has an assignment, so a "-s" can be in a variable with options. */
+    bool is_assigned;
+    enum { HF_IN_CODE, HF_IN_LINE_COMMENT, HF_IN_BLOCK_COMMENT } comment;
+    bool is_in_line, has_client;
     /* The --savepointPath of `flink stop` is a target, unlike that of Beam and of the REST API. */
     bool has_stop;
 };
 
 /* `arg` is the struct. Takes the next word of hf_flink_settings_visit. */
-void hf_restore_words_take(void *arg, const char *word);
-/* Takes the paths among a container's arguments from `first` on that follow no option, if a script may restore from one of them. */
+void hf_restore_words_take(void *arg, const char *word, const json_t *environment);
+/* Takes the paths among a container's arguments from `first` on that follow no unrelated option, if a script may restore from one of them. */
 void hf_restore_words_take_arguments(struct hf_restore_words *s, const json_t *arguments,
                                      size_t first);
 /* Parses Flink's configuration files, given as {name: text}, because words do not show every form of YAML. */

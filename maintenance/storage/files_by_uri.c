@@ -48,6 +48,9 @@ enum hf_status hf_files_by_uri_find(struct hf_files_by_uri *places, const char *
             return HF_OK;
         }
     }
+    if (uri[0] != '/' && uri[strcspn(uri, ":/")] != ':')
+        return hf_error_set(err, HF_INVALID,
+                            "'%.300s' is a relative path; use an absolute path or a URI", uri);
     if (places->config == NULL)
         return hf_error_set(
             err, HF_INVALID,

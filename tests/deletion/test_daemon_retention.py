@@ -562,6 +562,7 @@ class DaemonRetention(Retention):
         self.configure({"retention.ha-services": "kubernetes", "orphans.kubernetes": "true", "orphans.kubernetes.kubeconfig": self.sandbox.kubeconfig,
                         "orphans.watch": "false", "orphans.interval": "1d"})
         self.assertRegex(json.dumps(self.turn()), "replicasets.*default/standby")
+        self.assertRegex(read(self.daemon.log), b"retention.not_checked .*default/standby")
         self.assert_intact(declared)
         self.assert_deleted(ended)
 

@@ -49,13 +49,20 @@ class WorkloadPaths(WithRenamedPaths):
 
     def test_an_empty_value_or_prose_is_no_relative_path(self):
         for case in ((["standalone-job", "--fromSavepoint", "", "orders"], {}, False),
+                     (["standalone-job", "--", "-s", "earliest"], {}, False),
                      (["standalone-job", "--fromSavepoint", "--allowNonRestoredState"], {}, False),
                      (["standalone-job", "-Dexecution.savepoint.path=", "orders"], {}, False),
                      (["standalone-job", "-Dexecution.savepoint.path=null"], {}, False),
                      (["standalone-job"], {"FLINK_CFG_EXECUTION_SAVEPOINT_PATH": "", "OTHER": "a", "FROM_SAVEPOINT": "yes"}, False),
                      (["sh", "-c", 'flink run -s "" orders.jar'], {}, False),
                      (["sh", "-c", 'OPTION="--fromSavepoint"\nfi\necho "no --fromSavepoint given"\ngrep execution.savepoint.path config.yaml'], {}, False),
-                     (["python", "-c", "savepointPath = options.path"], {}, False),
+                     (["python", "-c", 'savepointPath = options.path\nconf = {"execution.savepoint.path": savepoint}'], {}, False),
+                     (["sh", "-c", 'if [ -n "$FROM" ]; then flink run -s "$FROM" /opt/orders; fi; flink run -s "" /opt/a.jar'], {"FROM": ""}, False),
+                     (["sh", "-c", 'if [ -n "$FROM" ]; then A="--fromSavepoint $FROM"; fi; standalone-job.sh -Dexecution.savepoint.path=$FROM a'], {"FROM": ""}, False),
+                     (["sh", "-c", 'flink run -m $(curl -s consul/jm) "$JOB_JAR" -s earliest || echo "flink run -s /path/to/savepoint"'], {}, False),
+                     (["sh", "-c", 'FROM=$(cat /mnt/last)\nflink run -s $FROM a.jar'], {}, False),
+                     (["sql-client.sh"], {"SQL": "-- SET 'execution.savepoint.path' = '/a';\n/*\nSET 'execution.savepoint.path' = '/b'; */"}, False),
+                     (["sql-client.sh"], {"SQL": "/* a */\n-- b\nSET 'execution.savepoint.path' = 'restore';"}, True),
                      (["standalone-job"], {"FLINK_CFG_EXECUTION_SAVEPOINT_PATH": "restore"}, True),
                      (["standalone-job"], {"FLINK_PROPERTIES": "execution.savepoint.path: restore"}, True),
                      (["--fromSavepoint", "restore"], {}, True),
@@ -67,6 +74,8 @@ class WorkloadPaths(WithRenamedPaths):
 
     def test_a_script_can_compose_the_path_or_take_it_as_an_argument(self):
         for script, arguments in (('flink run -s "$1" a.jar', ["sh", "PATH"]), ("FROM=${1}\nflink run -s $FROM a.jar", ["--", "PATH"]),
+                                  ("FROM=${1:-none}\nflink run -s $FROM a.jar", ["sh", "PATH"]), ("FROM=$2\nflink run -s $FROM a.jar", ["sh", "--restore", "PATH"]),
+                                  ("FROM=PARENT/restore\nflink run -s$FROM a.jar", []),
                                   ("BASE=PARENT\nflink run -s $BASE/restore a.jar", []), ("flink run -s $UNKNOWN/NAME a.jar", [])):
             path, used, _ = self.renamed()
             script = script.replace("PARENT", os.path.dirname(path)).replace("NAME", os.path.basename(used))
@@ -78,12 +87,40 @@ class WorkloadPaths(WithRenamedPaths):
         for case in ((["standalone-job", "-s", "$(FROM)"], 0, True), (["standalone-job", "-s", "$(FROM)"], 1, False),
                      (["sh", "-c", 'flink run -s "$(latest.sh)" a.jar'], 1, True),
                      (["sh", "-c", "A=s3://b/c\nA=`latest.sh`\nstandalone-job.sh -Dexecution.savepoint.path=$A"], 0, True),
+                     (["sh", "-c", 'FROM=${FROM:-none}; flink run -s "$FROM" a.jar'], 0, True),
+                     (["sh", "-c", "A=s3://b/c; read A; flink run -s $A a.jar"], 0, True),
+                     (["sh", "-c", r'curl -d "{\"savepointPath\":\"$FROM\"}"'], 0, True),
+                     (["sh", "-c", "flink run -s ${FROM:-/a/savepoint-aaaaaa-0123456789ab} a.jar"], 0, True),
+                     (["sh", "-c", 'A=$(cat last)\nOPTIONS="-s $A"\nflink run $OPTIONS a.jar'], 0, True),
                      (["sh", "-c", "kill -s $SIGNAL 1; flink run -p $FROM a.jar"], 0, False)):
             self.renamed()
             workload = self.workload(case[0])
             workload["spec"]["template"]["spec"]["containers"][0]["env"] = [secret]
             workload["status"] = {"readyReplicas": case[1]}
             self.assertEqual(UNKNOWN in self.expire().output, case[2], self.explain(str(case)))
+
+    def test_a_secret_that_sets_the_option_or_overrides_an_empty_default_is_reported(self):
+        self.kubernetes.api.store("configmaps", {"metadata": {"name": "defaults"}, "data": {"FROM": ""}})
+        for container in ({"env": [{"name": "FLINK_CFG_EXECUTION_SAVEPOINT_PATH", "valueFrom": {"secretKeyRef": {"name": "a", "key": "b"}}}]},
+                          {"envFrom": [{"configMapRef": {"name": "defaults"}}, {"secretRef": {"name": "a"}}], "args": ["standalone-job", "-s", "$(FROM)"]}):
+            self.ended(self.cp1)
+            self.kubernetes.add_workload("deployments", "orders", container)
+            self.assertIn(UNKNOWN, self.expire().output)
+
+    def test_replica_sets_are_read_in_the_namespace_that_permits_it(self):
+        _, used, _ = self.renamed()
+        self.workload(["standalone-job", "-s", used], "replicasets")
+        self.kubernetes.api.namespaced_only.add("replicasets")
+        self.addCleanup(self.kubernetes.api.namespaced_only.clear)
+        result = self.prepare("gc", "run", "--folder", self.storage.root, "--savepoints-older-than", "30d", "--holdfast", "--kubernetes", "--apply", "--yes")
+        self.assertIn("the replicasets of other namespaces", result.output)
+        self.assert_intact(used)
+
+    def test_a_resource_keeps_a_snapshot_in_the_arguments_of_its_job(self):
+        _, used, other = self.renamed()
+        self.resource(used, {"args": ["-s", "/data/input", "--savepointPath=" + used]})["spec"]["job"].pop("initialSavepointPath")
+        self.assert_kept(used, True, "")
+        self.assert_deleted(other + "/_metadata")
 
     def test_an_example_in_a_readme_keeps_nothing(self):
         path, used, _ = self.renamed()
