@@ -42,20 +42,24 @@ static void on_named_job(struct hf_inventory *inventory, struct hf_inventory_job
     const char *name = hf_location_name(directory);
     if (hf_gc_job_is_valid(HF_BYTES_OF_STRING(name)) && strcmp(name, job->history.job) != 0)
         return;
+    const bool lacks_own =
+        newest[0] == '\0' || hf_is_same_directory(newest, hf_text_or(job->history.start, ""));
+    const char *written = lacks_own ? "" : hf_location_name(newest);
     json_t *other = json_object_get(s->found, directory);
     if (other == NULL) {
-        json_object_set_new(s->found, directory,
-                            json_pack("{s:s, s:s, s:s, s:s, s:s*, s:o*}", "id", job->history.job,
-                                      "name", hf_text_or(job->name, ""), "cluster", cluster,
-                                      "newest", newest, "flink_version", job->flink_version,
-                                      "resource", json_deep_copy(job->resource)));
+        json_object_set_new(
+            s->found, directory,
+            json_pack("{s:s, s:s, s:s, s:s, s:s*, s:o*, s:o*, s:{s:s}}", "id", job->history.job,
+                      "name", hf_text_or(job->name, ""), "cluster", cluster, "newest", newest,
+                      "flink_version", job->flink_version, "resource",
+                      json_deep_copy(job->resource), "is_starting", lacks_own ? json_true() : NULL,
+                      "writers", job->history.job, written));
         return;
     }
     const char *first = hf_json_text(other, "newest");
-    json_t *writers = hf_json_member(other, "writers");
-    if (json_object_size(writers) == 0)
-        json_object_set(writers, hf_location_name(first), json_object_get(other, "id"));
-    json_object_set_new(writers, hf_location_name(newest), json_string(job->history.job));
+    json_object_set_new(json_object_get(other, "writers"), job->history.job, json_string(written));
+    if (!lacks_own)
+        json_object_del(other, "is_starting");
     if (strcmp(hf_json_text(other, "cluster"), cluster) != 0 ||
         strcmp(hf_json_text(other, "id"), job->history.job) != 0)
         json_object_set_new(
@@ -77,6 +81,12 @@ static const json_t *names_of(const struct hf_cli_mirror_jobs *jobs, size_t inde
                : NULL;
 }
 
+static bool is_starting(const struct hf_cli_mirror_jobs *jobs, size_t index)
+{
+    return jobs->at[index].id[0] == '\0' &&
+           json_object_get(names_of(jobs, index), "is_starting") != NULL;
+}
+
 /* The copying does not depend on the names. */
 static void read_names(struct hf_cli_mirror_jobs *jobs)
 {
@@ -85,6 +95,7 @@ static void read_names(struct hf_cli_mirror_jobs *jobs)
     enum hf_status failure = HF_OK;
     struct hf_error err = {0};
 
+    s.visitor.is.wants_doubtful_starts = !HF_MUTANT(mirror_names_restored_checkpoint);
     if (hf_ha_sources_given(jobs->cli) &&
         hf_restore_from_stock_flink(&s.visitor, NULL, true, &err) != HF_OK)
         hf_cli_warn("the names of the jobs are not recorded: %s", err.text);
@@ -148,9 +159,9 @@ void hf_cli_mirror_job_check(struct hf_cli_mirror_jobs *jobs, size_t index)
         return;
     const uint64_t last_ms = (uint64_t)hf_json_int(last_of(found), "written_ms");
     const json_t *listed = listed_of(names_of(jobs, index), found);
-    for (unsigned round = 0;
-         round < 2 && last_ms != job->checked_ms &&
-         (uint64_t)hf_json_int(listed, "written_ms") < last_ms && (round == 0 || listed != NULL);
+    for (unsigned round = 0; round < 2 && last_ms != job->checked_ms &&
+                             (uint64_t)hf_json_int(listed, "written_ms") < last_ms &&
+                             (round == 0 || listed != NULL || is_starting(jobs, index));
          round++) {
         uv_sleep(round * COMMIT_MS);
         read_names(jobs);
@@ -204,6 +215,7 @@ struct hf_mirror_job hf_cli_mirror_job(const struct hf_cli_mirror_jobs *jobs, si
                                   .owner = cluster,
                                   .has_several_jobs = has_several_jobs,
                                   .writers = writers,
+                                  .is_starting = is_starting(jobs, index),
                                   .listed_id = jobs->at[index].listed_id,
                                   .listed_ms = jobs->at[index].listed_ms,
                                   .id = hf_text_or(jobs->at[index].id, hf_json_text(names, "id")),

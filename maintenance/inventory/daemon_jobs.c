@@ -273,7 +273,8 @@ static enum hf_status visit_stored(struct cluster *c, json_t *stored, struct hf_
     }
     json_array_foreach(json_object_get(answer, "of_former_owners"), i, checkpoint)
         json_array_append(foreign, json_object_get(checkpoint, "pointer"));
-    if (json_array_size(recorded) == 0 && json_is_object(json_object_get(stored, "graph")))
+    if (hf_inventory_wants_start(c->inventory, id, recorded) &&
+        json_is_object(json_object_get(stored, "graph")))
         read_start(c, id, &start);
     if (c->request->fill_name != NULL)
         c->request->fill_name(c->request->arg, c->path, stored);

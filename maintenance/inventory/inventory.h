@@ -86,6 +86,8 @@ struct hf_inventory {
     bool has_directory;
     /* A search of a directory visits only the directories that jobs write to. */
     bool wants_job_directories;
+    /* See hf_inventory_wants_start. */
+    bool wants_doubtful_starts;
     /* A search of a directory adds its savepoints and mirrors to `index`, and visits no mirror. */
     bool defers_mirrors;
     void (*visit)(struct hf_inventory *inventory, struct hf_inventory_job *job);
@@ -114,6 +116,19 @@ static inline bool hf_inventory_wants(const struct hf_inventory *inventory, cons
 {
     return (inventory->job == NULL || strcmp(inventory->job, job) == 0) &&
            (inventory->jobs == NULL || json_object_get(inventory->jobs, job) != NULL);
+}
+
+/* Whether to read a job's restore path from its graph. Flink lists the snapshot that a job has restored as its first
+ * checkpoint, so a checkpoint outside a directory with the job's ID may be that of another job. */
+static inline bool hf_inventory_wants_start(const struct hf_inventory *inventory, const char *job,
+                                            const json_t *recorded)
+{
+    const json_t *newest = json_array_get(recorded, 0);
+    const char *path = json_string_value(json_object_get(newest, "path"));
+    char directory[HF_GC_FILES_PATH_MAX];
+
+    return newest == NULL || (inventory->wants_doubtful_starts && path != NULL &&
+                              !hf_job_directory_of(path, job, directory));
 }
 
 static inline bool hf_inventory_enters(const struct hf_inventory *inventory, const char *cluster,

@@ -29,8 +29,11 @@ static const char *warning_of(const struct hf_mirror_series *s, const struct hf_
     if (json_is_true(json_object_get(names, "is_ambiguous")))
         return "several jobs wrote to the original directory, and this checkpoint may be of any of "
                "them";
-    if (replaced == NULL && job[0] != '\0' &&
-        strcmp(job, hf_json_text(hf_mirror_series_names(s), "id")) != 0)
+    if (replaced != NULL)
+        return "another job has followed in the same directory, and may have continued from a "
+               "later state; --all "
+               "without the job ID lists all restore points";
+    if (job[0] != '\0' && strcmp(job, hf_json_text(hf_mirror_series_names(s), "id")) != 0)
         return "an earlier job with another ID wrote this checkpoint to the same directory";
     for (size_t i = 0; i < s->file_count; i++) {
         if (s->files[i].is_claimed && hf_mirror_point_has(point, i))
@@ -109,13 +112,14 @@ static const json_t *list_points(const struct hf_inventory *inventory,
                       (json_int_t)hf_mirror_point_time(point));
         if (point->is_visible && is_wanted(inventory, point, only))
             json_array_append_new(
-                candidates, json_pack("{s:b, s:s, s:s*, s:o*}", "savepoint", false, "why",
-                                      only != NULL ? "it is the specified restore point"
-                                      : inventory->has_min_age
-                                          ? "it is the newest restore point of that age"
-                                          : "it is the job's newest restore point in the mirror",
-                                      "warning", warning_of(s, point, replaced), "rival",
-                                      only == NULL ? rival_of(inventory, s, point) : NULL));
+                candidates,
+                json_pack("{s:b, s:s, s:s*, s:o*}", "savepoint", false, "why",
+                          only != NULL ? "it is the specified restore point"
+                          : inventory->has_min_age
+                              ? "it is the newest restore point of that age"
+                              : "it is the job's newest restore point in the mirror",
+                          "warning", warning_of(s, point, replaced), "rival",
+                          only == NULL && replaced == NULL ? rival_of(inventory, s, point) : NULL));
         json_object_update_missing(json_array_get(candidates, json_array_size(candidates) - 1),
                                    each);
         json_object_set_new(each, "state", json_string(state_name(point)));

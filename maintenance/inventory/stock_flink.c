@@ -153,11 +153,13 @@ static void read_graph(const struct source *s, const struct hf_ev_pointer *graph
     hf_auto_buf struct hf_buf bytes = HF_BUF(HF_ARCHIVE_FILE_BYTES_MAX);
     const json_t *last = json_array_get(job->history.recorded, 0);
     const bool has_gap = !job->history.runs && job->issued_id > (uint64_t)hf_json_int(last, "id");
+    const bool wants_start =
+        hf_inventory_wants_start(s->inventory, job->history.job, job->history.recorded);
 
-    if (graph == NULL || graph->file != HF_EV_THERE || (last != NULL && !has_gap) ||
+    if (graph == NULL || graph->file != HF_EV_THERE || (!wants_start && !has_gap) ||
         hf_files_by_uri_read(s->inventory->places, graph->path, &bytes, NULL) != HF_OK)
         return;
-    if (last == NULL)
+    if (wants_start)
         hf_job_start_of_graph(hf_buf_bytes(&bytes), start);
     if (has_gap)
         hf_savepoint_directory_of_graph(hf_buf_bytes(&bytes), out_savepoints);

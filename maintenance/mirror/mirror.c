@@ -15,6 +15,7 @@
 #include "maintenance/mirror/choice.h"
 #include "maintenance/mirror/cleanup.h"
 #include "maintenance/mirror/inspection.h"
+#include "maintenance/mirror/job_names.h"
 #include "maintenance/mirror/layout.h"
 #include "maintenance/mirror/record.h"
 #include "maintenance/mirror/twins.h"
@@ -23,7 +24,6 @@
 #include "maintenance/storage/files_object.h"
 #include "maintenance/storage/mounts.h"
 
-#include <inttypes.h>
 #include <string.h>
 #include <uv.h>
 
@@ -440,79 +440,6 @@ static bool is_covered(const struct hf_mirror_series *s, const json_t *record)
 
 /* ---------------------------------------------------------------------------- one checkpoint */
 
-/* The newest restore point if the checkpoint's ID does not continue it, or NULL. */
-static const struct hf_mirror_point *point_before_restart(const struct run *r, uint64_t id,
-                                                          const char *digest)
-{
-    const struct hf_mirror_point *newest = hf_mirror_series_newest(&r->series);
-
-    return newest != NULL && id <= (uint64_t)hf_json_int(newest->record, "checkpoint") &&
-                   strcmp(digest, hf_json_text(newest->record, "sha256")) != 0
-               ? newest
-               : NULL;
-}
-
-/* Without a job ID, the previous names stay only while the checkpoint IDs continue. The marks are for replaced_jobs.h. */
-static void mark_job(const struct run *r, uint64_t id, const char *digest, json_t *names)
-{
-    static const char *const inherited[] = {"id",        "name",    "cluster", "flink_version",
-                                            "directory", "resource"};
-    const struct hf_mirror_job *job = r->job;
-    const struct hf_mirror_point *before = point_before_restart(r, id, digest);
-    const json_t *previous = before != NULL ? json_object_get(before->record, "job") : NULL;
-    const bool was_named = hf_json_text(previous, "id")[0] != '\0';
-    const bool is_named = hf_text_or(job->id, NULL) != NULL;
-    char name[32];
-
-    json_object_del(names, "is_ambiguous");
-    json_object_del(names, "is_assumed");
-    json_object_del(names, "writer");
-    if (job->has_several_jobs || (!is_named && was_named)) {
-        for (size_t i = 0; i < HF_COUNT_OF(inherited); i++)
-            json_object_del(names, inherited[i]);
-        json_object_set_new(names, "is_ambiguous", json_true());
-    } else if (!is_named && json_object_get(names, "id") != NULL) {
-        json_object_set_new(names, "is_assumed", json_true());
-    }
-    snprintf(name, sizeof name, "chk-%" PRIu64, id);
-    if (job->has_several_jobs)
-        json_object_set_new(names, "writer",
-                            json_string(hf_text_or(hf_json_text(job->writers, name), "unlisted")));
-    else if (before != NULL && !was_named && json_object_get(previous, "writer") == NULL)
-        json_object_set_new(names, "follows", json_string(before->name));
-}
-
-static json_t *names_of(const struct run *r, uint64_t id, const char *digest)
-{
-    const struct hf_mirror_job *job = r->job;
-    const char *const texts[][2] = {{"id", job->id},
-                                    {"name", job->name},
-                                    {"cluster", job->cluster},
-                                    {"flink_version", job->flink_version},
-                                    {"directory", job->directory}};
-    const struct hf_mirror_retention *keep = &r->mirror->options.retention;
-    json_t *names = json_object();
-
-    json_object_update(names, hf_mirror_series_names(&r->series));
-    mark_job(r, id, digest, names);
-    for (size_t i = 0; i < HF_COUNT_OF(texts); i++) {
-        if (hf_text_or(texts[i][1], NULL) != NULL)
-            json_object_set_new(names, texts[i][0], json_string(texts[i][1]));
-    }
-    if (r->mirror->options.is_daemon)
-        json_object_set_new(
-            names, "retention",
-            json_pack("{s:I, s:I, s:I}", "keep", (json_int_t)keep->count, "every_ms",
-                      (json_int_t)keep->every_ms, "for_ms", (json_int_t)keep->for_ms));
-    if (job->resource != NULL)
-        json_object_set_new(
-            names, "resource",
-            json_pack("{s:s, s:s, s:s}", "kind", hf_json_text(job->resource, "kind"), "namespace",
-                      hf_json_text(job->resource, "namespace"), "name",
-                      hf_json_text(job->resource, "name")));
-    return names;
-}
-
 /* A time in the future would hide all checkpoints until then. A second copy of a checkpoint must not
  * sort before the first, whose time may come from the HA metadata and not from the storage. */
 static uint64_t completion_ms(const struct run *r, const struct hf_mirror_checkpoint *c,
@@ -539,7 +466,9 @@ static json_t *record_of(const struct run *r, const struct hf_mirror_checkpoint 
                      (json_int_t)completion_ms(r, c, digest, now_ms), "started_ms",
                      (json_int_t)now_ms, "sha256", digest, "source", json_string(c->uri), "uri",
                      json_string(r->series.uri), "job",
-                     names_of(r, plan->outline.head.checkpoint_id, digest), "files", plan->files);
+                     hf_mirror_job_names(&r->series, r->job, &r->mirror->options,
+                                         plan->outline.head.checkpoint_id, digest),
+                     "files", plan->files);
 }
 
 static bool goes_on(void *arg, uint64_t bytes)

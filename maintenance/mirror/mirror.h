@@ -89,8 +89,10 @@ struct hf_mirror_job {
     const json_t *resource;
     /* The checkpoint may be of any of several jobs, so no previous value stays. */
     bool has_several_jobs;
-    /* With `has_several_jobs`: {"chk-N": the ID of the job whose newest checkpoint that is}. May be NULL. */
+    /* With `has_several_jobs`: {ID of a listed job: "chk-N" of its newest checkpoint}. May be NULL. */
     const json_t *writers;
+    /* The listed job has no checkpoint of its own, so the one in the directory is that of its predecessor. */
+    bool is_starting;
     /* The job's newest checkpoint by an HA source, or 0. A listing ignores earlier ones with a higher ID, as another job's. */
     uint64_t listed_id, listed_ms;
     /* A listing ignores the checkpoints that were written later. 0: none is ignored. */

@@ -780,6 +780,36 @@ class JobsFromMirrors(MirrorScenario):
         self.mirror_in_turn(({JOB_A: 11}, 11), ({JOB_A: 11, JOB_B: 1}, 1), ({JOB_A: 12, JOB_B: 1}, 12), ({JOB_A: 12, JOB_B: 2}, 2),
                             ({JOB_A: 12}, 3), *(({JOB_A: each}, each) for each in (13, 14, 15)))
         self.assertEqual(self.numbers(), [2, 3, 15], self.explain(""))
+        self.assertRegex(self.prepare("checkpoints", "restore-advice", self.uri(self.to), JOB_B).output, "-s [^ ]*Z-3-")
+
+    def test_a_successor_without_a_checkpoint_does_not_take_the_final_one_of_its_predecessor(self):
+        for service, is_claimed in ("zookeeper", True), ("daemon", True), ("daemon", False):
+            self.reset()
+            line = *self.line(), *self.zookeeper.options, "--holdfast"
+            self.store_job(self.zookeeper, "blue", JOB_A, self.complete(2, job=self.cp1))
+            self.prepare(*line)
+            self.zookeeper.drop("blue")
+            self.clock.advance(wall=HOUR)
+            final = self.complete(4, job=self.cp1)
+            if service == "zookeeper":
+                self.store_job(self.zookeeper, "green", JOB_B, final, claims=final)
+            else:
+                job = PluginJob(self, "green", JOB_B, self.cp1, subdirectory=False, submit=False)
+                job.session.call("PUT", f"/graphs/{JOB_B}", flink_format.job_graph("green", claims=self.uri(final)))
+                job.register(final, is_claimed)
+            self.prepare(*line)
+            self.assertRegex(self.prepare("checkpoints", "restore-advice", self.uri(self.to), JOB_A).output, "-s [^ ]*Z-4-")
+            for number in 5, 6, 7:
+                self.storage.snapshot()
+                self.clock.advance(wall=HOUR)
+                checkpoint = self.complete(number, job=self.cp1)
+                if service == "zookeeper":
+                    self.zookeeper.add("green", JOB_B, number, flink_format.completed_checkpoint(number, self.uri(checkpoint), self.clock.now_ms(), True), f"{number:012}")
+                else:
+                    job.register(checkpoint)
+                self.prepare(*line)
+            self.assertEqual(self.numbers(), [2, 4, 7], self.explain(service))
+            self.assertRegex(self.prepare("checkpoints", "restore-advice", self.uri(self.to), JOB_B).output, "-s [^ ]*Z-7-")
 
     def test_without_a_source_the_restore_point_before_the_last_restart_of_the_ids_remains(self):
         self.mirror_in_turn(*(({}, each) for each in (7, 8, 1, 2, 9, 10)))
