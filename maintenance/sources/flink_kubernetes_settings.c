@@ -271,6 +271,9 @@ static void take_spec(struct reading *r, const json_t *value)
     json_object_foreach((json_t *)(uintptr_t)value, key, member)
     {
         take_spec(r, member);
+        /* An option at the end of the arguments has no value. */
+        if (r->visit != NULL && strcmp(key, "args") == 0)
+            visit_words(r, "");
     }
 }
 

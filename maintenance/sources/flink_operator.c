@@ -198,59 +198,6 @@ static void add_job(const struct listing *l, const char *id, const json_t *spec,
     hf_roots_add(l->roots, &root);
 }
 
-static void on_argument_path(void *listing, const struct hf_workload_path *found)
-{
-    const struct listing *l = listing;
-
-    if (l->workloads != HF_WORKLOAD_ROOTS_IN_MIRRORS || hf_mirror_series_part(found->path) != NULL)
-        add_restore_path(l, found->path);
-}
-
-/* A FlinkDeployment or a FlinkSessionJob. */
-static enum hf_status visit_job(void *arg, json_t *item)
-{
-    struct listing *l = arg;
-    const json_t *meta = json_object_get(item, "metadata");
-    json_t *spec = json_object_get(item, "spec");
-    const json_t *status = json_object_get(item, "status");
-    const char *session = hf_json_text(spec, "deploymentName");
-    const char *id = session[0] != '\0' ? session : hf_json_text(meta, "name");
-    const char *job = hf_json_text(json_object_get(status, "jobStatus"), "jobId");
-    char cluster[NAME_SIZE];
-
-    snprintf(cluster, sizeof cluster, "%s/%s", hf_json_text(meta, "namespace"), id);
-    l->root = (struct hf_root){
-        .source = "kubernetes", .cluster = cluster, .job = hf_observation_is_id(job) ? job : ""};
-    const size_t first = l->roots->count;
-    add_spec(l, spec);
-    if (l->workloads != HF_WORKLOAD_ROOTS_NONE &&
-        !hf_flink_argument_paths(hf_kube_below(spec, "job", "args"), on_argument_path, l))
-        return HF_NO_MEMORY;
-    const size_t spec_end = l->roots->count;
-    add_status(l, status);
-    mark_start(l, spec, status, first, spec_end);
-    if (l->root.job[0] != '\0' && !has_ended(status))
-        add_job(l, id, spec, session[0] != '\0' ? json_object_get(l->sessions, cluster) : spec,
-                strcmp(hf_json_text(status, "lifecycleState"), "SUSPENDED") == 0);
-    l->root = (struct hf_root){0};
-    if (session[0] != '\0' || json_is_object(json_object_get(spec, "job")) || spec == NULL)
-        return HF_OK;
-    return json_object_set(l->sessions, cluster, spec) == 0 ? HF_OK : HF_NO_MEMORY;
-}
-
-static enum hf_status visit_snapshot(void *arg, json_t *item)
-{
-    struct listing *l = arg;
-
-    l->root = (struct hf_root){.source = "kubernetes"};
-    add_restore_path(l, hf_json_text(json_object_get(item, "status"), "path"));
-    /* Otherwise spec.savepoint.path is the directory in which the savepoint is to be created. */
-    const json_t *savepoint = hf_kube_below(item, "spec", "savepoint");
-    if (json_is_true(json_object_get(savepoint, "alreadyExists")))
-        add_restore_path(l, hf_json_text(savepoint, "path"));
-    return HF_OK;
-}
-
 /* Nothing on the storage shows which snapshot a stopped resource needs. A run that does not read
  * workloads deletes no snapshot, and the search of the storage protects the shared files. */
 static void add_gap(const struct listing *l, const char *what, const char *why)
@@ -301,6 +248,59 @@ static void on_workload_path(void *arg, const struct hf_workload_path *found)
         add_restore_path(&l, found->path);
 }
 
+static void note_unread_maps(const struct listing *l, const json_t *meta)
+{
+    if (is_out_of_scope(l, hf_json_text(meta, "namespace")))
+        narrow(l, "their ConfigMaps cannot be read");
+    else
+        add_gap(l, l->root.cluster, "a ConfigMap of this workload cannot be read");
+}
+
+/* A FlinkDeployment or a FlinkSessionJob. */
+static enum hf_status visit_job(void *arg, json_t *item)
+{
+    struct listing *l = arg;
+    const json_t *meta = json_object_get(item, "metadata");
+    json_t *spec = json_object_get(item, "spec");
+    const json_t *status = json_object_get(item, "status");
+    const char *session = hf_json_text(spec, "deploymentName");
+    const char *id = session[0] != '\0' ? session : hf_json_text(meta, "name");
+    const char *job = hf_json_text(json_object_get(status, "jobStatus"), "jobId");
+    char cluster[NAME_SIZE];
+
+    snprintf(cluster, sizeof cluster, "%s/%s", hf_json_text(meta, "namespace"), id);
+    l->root = (struct hf_root){
+        .source = "kubernetes", .cluster = cluster, .job = hf_observation_is_id(job) ? job : ""};
+    const size_t first = l->roots->count;
+    add_spec(l, spec);
+    const size_t spec_end = l->roots->count;
+    add_status(l, status);
+    mark_start(l, spec, status, first, spec_end);
+    if (l->workloads != HF_WORKLOAD_ROOTS_NONE &&
+        !hf_flink_resource_paths(&l->settings, item, on_workload_path, l))
+        note_unread_maps(l, meta);
+    if (l->root.job[0] != '\0' && !has_ended(status))
+        add_job(l, id, spec, session[0] != '\0' ? json_object_get(l->sessions, cluster) : spec,
+                strcmp(hf_json_text(status, "lifecycleState"), "SUSPENDED") == 0);
+    l->root = (struct hf_root){0};
+    if (session[0] != '\0' || json_is_object(json_object_get(spec, "job")) || spec == NULL)
+        return HF_OK;
+    return json_object_set(l->sessions, cluster, spec) == 0 ? HF_OK : HF_NO_MEMORY;
+}
+
+static enum hf_status visit_snapshot(void *arg, json_t *item)
+{
+    struct listing *l = arg;
+
+    l->root = (struct hf_root){.source = "kubernetes"};
+    add_restore_path(l, hf_json_text(json_object_get(item, "status"), "path"));
+    /* Otherwise spec.savepoint.path is the directory in which the savepoint is to be created. */
+    const json_t *savepoint = hf_kube_below(item, "spec", "savepoint");
+    if (json_is_true(json_object_get(savepoint, "alreadyExists")))
+        add_restore_path(l, hf_json_text(savepoint, "path"));
+    return HF_OK;
+}
+
 static enum hf_status visit_workload(void *arg, json_t *item)
 {
     struct listing *l = arg;
@@ -310,11 +310,8 @@ static enum hf_status visit_workload(void *arg, json_t *item)
     snprintf(name, sizeof name, "%s/%s", hf_json_text(meta, "namespace"),
              hf_json_text(meta, "name"));
     l->root = (struct hf_root){.source = "kubernetes", .cluster = name};
-    const bool is_read = hf_flink_workload_paths(&l->settings, item, on_workload_path, l);
-    if (!is_read && is_out_of_scope(l, hf_json_text(meta, "namespace")))
-        narrow(l, "their ConfigMaps cannot be read");
-    else if (!is_read)
-        add_gap(l, name, "a ConfigMap of this workload cannot be read");
+    if (!hf_flink_workload_paths(&l->settings, item, on_workload_path, l))
+        note_unread_maps(l, meta);
     l->root = (struct hf_root){0};
     return HF_OK;
 }

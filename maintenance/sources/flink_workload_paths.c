@@ -1,7 +1,6 @@
 #include "maintenance/sources/flink_workload_paths.h"
 
 #include "backends/kubernetes/kubernetes_json.h"
-#include "base/text.h"
 #include "maintenance/sources/restore_words.h"
 
 #include <string.h>
@@ -82,6 +81,44 @@ static void take_arguments(struct hf_restore_words *s, const json_t *containers)
     }
 }
 
+/* `is_resource`: the operator starts the job, so the pod submits none, and the resource shows its cluster. */
+static bool visit_paths(struct hf_flink_settings *settings, const struct hf_flink_pod *pod,
+                        bool is_resource, bool has_started, hf_workload_path_visit visit, void *arg)
+{
+    json_auto_t *paths = json_object();
+    json_auto_t *variables = json_object();
+    json_auto_t *files = json_object();
+    struct hf_restore_words s = {
+        .paths = paths, .variables = variables, .has_no_wrapper = is_resource};
+    bool is_read = hf_flink_settings_visit(settings, pod, hf_restore_words_take, &s, files);
+    const char *path;
+    json_t *is_renamed;
+
+    /* A script can read its variables from a later file. */
+    if (is_read && s.has_unknown_variable && json_object_size(variables) > 0) {
+        s.has_unknown_path = false;
+        is_read = hf_flink_settings_visit(settings, pod, hf_restore_words_take, &s, files);
+    }
+    const bool is_submitted = s.has_client && !is_resource;
+    if (s.has_unknown_path && (is_submitted || !has_started))
+        visit(arg, &(struct hf_workload_path){0});
+    take_arguments(&s, json_object_get(pod->spec, "initContainers"));
+    take_arguments(&s, json_object_get(pod->spec, "containers"));
+    hf_restore_words_take_files(&s, files);
+    json_object_foreach(paths, path, is_renamed)
+    {
+        struct hf_flink_ids ids = {0};
+        const bool has_id = !is_resource && json_is_true(is_renamed) &&
+                            hf_flink_settings_read(settings, pod, &ids) && ids.is_known &&
+                            json_array_size(ids.ids) > 0;
+        visit(arg, &(struct hf_workload_path){
+                       path, json_is_true(is_renamed), is_submitted,
+                       has_id ? json_string_value(json_array_get(ids.ids, 0)) : NULL});
+        json_decref(ids.ids);
+    }
+    return is_read && !s.has_failed;
+}
+
 bool hf_flink_workload_paths(struct hf_flink_settings *settings, const json_t *workload,
                              hf_workload_path_visit visit, void *arg)
 {
@@ -91,57 +128,39 @@ bool hf_flink_workload_paths(struct hf_flink_settings *settings, const json_t *w
                                      hf_kube_below(template, "metadata", "labels"),
                                      json_object_get(template, "spec")};
 
-    if (is_redundant(workload) || !may_start_flink(pod.spec))
-        return true;
-    json_auto_t *paths = json_object();
-    json_auto_t *variables = json_object();
-    json_auto_t *files = json_object();
-    struct hf_restore_words s = {.paths = paths, .variables = variables};
-    bool is_read = hf_flink_settings_visit(settings, &pod, hf_restore_words_take, &s, files);
-    const char *path;
-    json_t *is_renamed;
-
-    /* A script can read its variables from a later file. */
-    if (is_read && s.has_unknown_variable && json_object_size(variables) > 0) {
-        s.has_unknown_path = false;
-        is_read = hf_flink_settings_visit(settings, &pod, hf_restore_words_take, &s, files);
-    }
-    if (s.has_unknown_path && (s.has_client || !is_running(workload)))
-        visit(arg, &(struct hf_workload_path){0});
-    take_arguments(&s, json_object_get(pod.spec, "initContainers"));
-    take_arguments(&s, json_object_get(pod.spec, "containers"));
-    hf_restore_words_take_files(&s, files);
-    json_object_foreach(paths, path, is_renamed)
-    {
-        struct hf_flink_ids ids = {0};
-        const bool has_id = json_is_true(is_renamed) &&
-                            hf_flink_settings_read(settings, &pod, &ids) && ids.is_known &&
-                            json_array_size(ids.ids) > 0;
-        visit(arg, &(struct hf_workload_path){
-                       path, json_is_true(is_renamed), s.has_client,
-                       has_id ? json_string_value(json_array_get(ids.ids, 0)) : NULL});
-        json_decref(ids.ids);
-    }
-    return is_read && !s.has_failed;
+    return is_redundant(workload) || !may_start_flink(pod.spec) ||
+           visit_paths(settings, &pod, false, is_running(workload), visit, arg);
 }
 
-bool hf_flink_argument_paths(const json_t *arguments, hf_workload_path_visit visit, void *arg)
+/* One PodSpec with the lists of both templates of the JobManager, and a container with the job's arguments. NULL: no memory. */
+static json_t *pod_of_resource(const json_t *spec)
 {
-    json_auto_t *paths = json_object();
-    json_auto_t *variables = json_object();
-    struct hf_restore_words s = {.paths = paths, .variables = variables};
-    const char *path;
-    json_t *is_renamed;
+    static const char *const lists[] = {"initContainers", "containers", "volumes"};
+    const json_t *const owners[] = {spec, json_object_get(spec, "jobManager")};
+    json_auto_t *pod = json_pack("{s:[], s:[], s:[]}", lists[0], lists[1], lists[2]);
 
-    for (size_t i = 0; i < json_array_size(arguments); i++) {
-        hf_restore_words_take(&s, hf_text_or(json_string_value(json_array_get(arguments, i)), ""),
-                              NULL);
-        hf_restore_words_take(&s, "", NULL);
+    for (size_t i = 0; i < HF_COUNT_OF(owners) * HF_COUNT_OF(lists); i++) {
+        const char *name = lists[i % HF_COUNT_OF(lists)];
+        json_t *list = json_object_get(
+            hf_kube_below(owners[i / HF_COUNT_OF(lists)], "podTemplate", "spec"), name);
+        if (json_is_array(list) && json_array_extend(json_object_get(pod, name), list) != 0)
+            return NULL;
     }
-    json_object_foreach(paths, path, is_renamed)
-    {
-        if (json_is_false(is_renamed))
-            visit(arg, &(struct hf_workload_path){.path = path});
-    }
-    return !s.has_failed;
+    json_t *container =
+        json_pack("{s:O*}", "args", json_object_get(json_object_get(spec, "job"), "args"));
+    return json_array_append_new(json_object_get(pod, "containers"), container) == 0
+               ? json_incref(pod)
+               : NULL;
+}
+
+bool hf_flink_resource_paths(struct hf_flink_settings *settings, const json_t *resource,
+                             hf_workload_path_visit visit, void *arg)
+{
+    json_auto_t *spec = pod_of_resource(json_object_get(resource, "spec"));
+    const struct hf_flink_pod pod = {
+        hf_json_text(json_object_get(resource, "metadata"), "namespace"), NULL, spec};
+    const char *state = hf_json_text(hf_kube_below(resource, "status", "jobStatus"), "state");
+
+    return spec != NULL &&
+           visit_paths(settings, &pod, true, strcmp(state, "RUNNING") == 0, visit, arg);
 }

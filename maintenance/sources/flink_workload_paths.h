@@ -22,8 +22,8 @@ typedef void (*hf_workload_path_visit)(void *arg, const struct hf_workload_path 
  * whichever option has it. Reads the ConfigMaps of a workload that mentions Flink. False: one of them could not be read. */
 HF_MUST_USE bool hf_flink_workload_paths(struct hf_flink_settings *settings, const json_t *workload,
                                          hf_workload_path_visit visit, void *arg);
-/* Visits the paths in a job's own arguments that end in a snapshot's name, as with Beam's --savepointPath. False: no memory. */
-HF_MUST_USE bool hf_flink_argument_paths(const json_t *arguments, hf_workload_path_visit visit,
-                                         void *arg);
+/* The same for the pod templates and the job's arguments in a resource of the operator, as with Beam or an SQL runner. */
+HF_MUST_USE bool hf_flink_resource_paths(struct hf_flink_settings *settings, const json_t *resource,
+                                         hf_workload_path_visit visit, void *arg);
 
 #endif

@@ -50,8 +50,9 @@ bool hf_restore_words_is_relative(const char *text)
         if (strcasecmp(text, unset[i]) == 0)
             return false;
     }
-    return strchr("-/~%", text[0]) == NULL && strpbrk(text, "$`<>{}[]()|&*:!") == NULL &&
-           !is_program(text) && !HF_MUTANT(sources_ignore_relative_paths);
+    return strchr("-/~%", text[0]) == NULL && strncmp(text, "__", 2) != 0 &&
+           strpbrk(text, "$`<>{}[]()|&*:!") == NULL && !is_program(text) &&
+           !HF_MUTANT(sources_ignore_relative_paths);
 }
 
 static bool is_one_of(const char *word, const char *const *words, size_t count)
@@ -85,6 +86,21 @@ static bool is_short_option(const char *word)
            (size == 2 || strchr("+(=", word[size - 3]) != NULL);
 }
 
+/* The option of Beam and of the REST API. */
+static bool is_savepoint_path(const char *key)
+{
+    const char *at = strstr(key, "savepointPath");
+
+    return at != NULL &&
+           at[strlen("savepointPath") + strspn(at + strlen("savepointPath"), "\\:=")] == '\0';
+}
+
+/* Applications have a "savepointPath" for the directory that they write to. */
+static bool is_parent_directory(const char *path)
+{
+    return hf_flink_setting_is_called(path, "points");
+}
+
 static bool is_restore_option(const struct hf_restore_words *s, const char *key, const char *path)
 {
     char nested[2 * HF_RESTORE_KEY_SIZE];
@@ -92,13 +108,14 @@ static bool is_restore_option(const struct hf_restore_words *s, const char *key,
     if (is_short_option(key))
         return !s->is_in_substitution &&
                (s->owner == HF_OPTION_OF_FLINK ||
-                (s->owner == HF_OPTION_OF_ANY &&
+                (s->owner == HF_OPTION_OF_ANY && !s->has_no_wrapper &&
                  (may_be_data(path) || (s->is_assigned && path[0] == '$'))));
     snprintf(nested, sizeof nested, "%s%s", s->section, key);
     return hf_flink_setting_is_called(key, "fromsavepoint") ||
            hf_flink_setting_is_called(key, "executionsavepointpath") ||
            hf_flink_setting_is_called(nested, "staterecoverypath") ||
-           (strstr(key, "savepointPath") != NULL && !s->has_stop) ||
+           (is_savepoint_path(key) && !(s->has_stop && key[0] == '-') &&
+            !is_parent_directory(path)) ||
            strcmp(key, "savepoint.path:") == 0 ||
            (strcmp(key, "path:") == 0 && hf_flink_setting_is_called(s->section, "savepoint"));
 }
@@ -186,9 +203,9 @@ static bool has_relative_path(const struct hf_restore_words *s, const struct set
     if (strstr(t->key, "--") != NULL)
         return s->owner == HF_OPTION_OF_FLINK || t->has_separator || s->distance > 0 ||
                strchr(t->value, '/') != NULL;
-    return t->has_separator && (strchr(t->value, '/') != NULL ||
-                                (strstr(t->key, "savepointPath") == NULL &&
-                                 !hf_flink_setting_is_called(t->key, "fromsavepoint")));
+    return t->has_separator &&
+           (strchr(t->value, '/') != NULL ||
+            (!is_savepoint_path(t->key) && !hf_flink_setting_is_called(t->key, "fromsavepoint")));
 }
 
 static void take_setting(struct hf_restore_words *s, const struct setting *t)
@@ -226,7 +243,13 @@ static void assign(struct hf_restore_words *s, const struct setting *t)
         s->has_failed |= !hf_script_assign(s->variables, t->value, strlen(t->value), "", true);
 }
 
-/* The word is a value, KEY=VALUE, or "-sPATH". A value in a list of arguments follows its option at a distance of 1. */
+/* A value in a list of arguments follows its option at a distance of 1. */
+static unsigned reach_of(const char *key)
+{
+    return key[0] == '-' && strchr(key, '=') == NULL;
+}
+
+/* The word is a value, KEY=VALUE, or "-sPATH". */
 static void take_word(struct hf_restore_words *s, const char *word, bool is_computed)
 {
     const bool is_joined = s->owner == HF_OPTION_OF_FLINK && strncmp(word, "-s", 2) == 0 &&
@@ -239,15 +262,36 @@ static void take_word(struct hf_restore_words *s, const char *word, bool is_comp
     char key[HF_RESTORE_KEY_SIZE];
     struct setting t = {
         .key = has_key ? key : s->previous,
-        .is_adjacent = has_key || s->distance <= (s->previous[0] == '-' && *last != '='),
+        .is_adjacent = has_key || s->distance <= reach_of(s->previous),
         .has_separator = has_key || s->has_separator || *last == '=' || *last == ':',
         .is_computed = is_computed,
         .has_punctuation = strpbrk(value, ")]},") != NULL};
 
     snprintf(key, sizeof key, "%.*s", (int)size + 1, word);
     clean_path(value, t.value);
+    /* The placeholders of printf and of templates. */
+    if (t.value[0] == '%' || strncmp(t.value, "__", 2) == 0 || strncmp(t.value, "{{", 2) == 0)
+        t.is_computed = true;
     take_setting(s, &t);
     assign(s, &t);
+}
+
+/* The URL of a request to Flink's REST API. Its other parts often have unknown variables. */
+static void take_query(struct hf_restore_words *s, const char *word, const json_t *environment)
+{
+    const char *query = strpbrk(word, "?&");
+    const char *at = query != NULL ? strstr(query, "savepointPath=") : NULL;
+    char parameter[HF_GC_FILES_PATH_MAX];
+    struct hf_script_word expanded;
+
+    if (at == NULL)
+        return;
+    snprintf(parameter, sizeof parameter, "%.*s", (int)strcspn(at, "&"), at);
+    hf_script_word_expand(s->variables, environment, parameter, &expanded);
+    for (size_t i = 0; i < expanded.count; i++) {
+        hf_percent_decode(expanded.values[i], "");
+        take_word(s, expanded.values[i], expanded.is_computed);
+    }
 }
 
 /* The comments of a shell and of YAML, and those of SQL at the start of a line. */
@@ -270,6 +314,9 @@ static void end_line(struct hf_restore_words *s, bool is_end_of_text)
         s->distance += is_end_of_text ? 1 : 2;
         s->is_in_line = s->is_in_substitution = false;
     }
+    /* Only an option has its value in the next text. */
+    if (is_end_of_text && s->distance > reach_of(s->previous))
+        s->previous[0] = '\0';
     s->is_continued = false;
 }
 
@@ -295,8 +342,10 @@ void hf_restore_words_take(void *arg, const char *word, const json_t *environmen
     hf_script_word_expand(s->variables, environment, word, &expanded);
     s->has_unknown_variable |= expanded.is_computed;
     s->has_parameter |= expanded.has_parameter;
-    for (size_t i = 0; i < expanded.count; i++)
+    for (size_t i = 0; i < expanded.count; i++) {
+        take_query(s, expanded.values[i], environment);
         take_word(s, expanded.values[i], expanded.is_computed);
+    }
     if (s->comment != HF_IN_CODE)
         return;
     note_word(s, expanded.values[0]);

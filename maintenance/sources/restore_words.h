@@ -15,6 +15,8 @@ struct hf_restore_words {
     bool has_failed, has_unknown_variable;
     /* A restore option has a value that a script computes, or that is in an unknown variable. */
     bool has_unknown_path;
+    /* Set by the caller: no script passes a "-s" on to Flink. */
+    bool has_no_wrapper;
     /* A script reads its arguments, as in "$1". */
     bool has_parameter;
     /* Of script_variables.h. */

@@ -1,5 +1,6 @@
 """The forms in which a job or a Kubernetes workload can name its snapshot."""
 import itertools
+import json
 import os
 from pathlib import Path
 
@@ -75,7 +76,9 @@ class WorkloadPaths(WithRenamedPaths):
     def test_a_script_can_compose_the_path_or_take_it_as_an_argument(self):
         for script, arguments in (('flink run -s "$1" a.jar', ["sh", "PATH"]), ("FROM=${1}\nflink run -s $FROM a.jar", ["--", "PATH"]),
                                   ("FROM=${1:-none}\nflink run -s $FROM a.jar", ["sh", "PATH"]), ("FROM=$2\nflink run -s $FROM a.jar", ["sh", "--restore", "PATH"]),
-                                  ("FROM=PARENT/restore\nflink run -s$FROM a.jar", []),
+                                  ("curl 'http://jm/jars/a/run?a=b&savepointPath=PARENT/restore&c=d'", []), ("FROM=PARENT/restore\nflink run -s$FROM a.jar", []),
+                                  ("curl http://jm/jars/a/run?savepointPath=file%3A%2F%2FPARENT%2Frestore", []),
+                                  ('FROM=PARENT/restore; flink stop a; curl "$UNKNOWN/run?a=$B&savepointPath=$FROM"', []),
                                   ("BASE=PARENT\nflink run -s $BASE/restore a.jar", []), ("flink run -s $UNKNOWN/NAME a.jar", [])):
             path, used, _ = self.renamed()
             script = script.replace("PARENT", os.path.dirname(path)).replace("NAME", os.path.basename(used))
@@ -92,6 +95,8 @@ class WorkloadPaths(WithRenamedPaths):
                      (["sh", "-c", r'curl -d "{\"savepointPath\":\"$FROM\"}"'], 0, True),
                      (["sh", "-c", "flink run -s ${FROM:-/a/savepoint-aaaaaa-0123456789ab} a.jar"], 0, True),
                      (["sh", "-c", 'A=$(cat last)\nOPTIONS="-s $A"\nflink run $OPTIONS a.jar'], 0, True),
+                     (["sh", "-c", 'printf "execution.savepoint.path: %s" "$FROM" >>config.yaml'], 0, True),
+                     (["curl", "http://jm/jars/a/run?savepointPath=$(FROM)&parallelism=2"], 0, True),
                      (["sh", "-c", "kill -s $SIGNAL 1; flink run -p $FROM a.jar"], 0, False)):
             self.renamed()
             workload = self.workload(case[0])
@@ -116,11 +121,29 @@ class WorkloadPaths(WithRenamedPaths):
         self.assertIn("the replicasets of other namespaces", result.output)
         self.assert_intact(used)
 
-    def test_a_resource_keeps_a_snapshot_in_the_arguments_of_its_job(self):
-        _, used, other = self.renamed()
-        self.resource(used, {"args": ["-s", "/data/input", "--savepointPath=" + used]})["spec"]["job"].pop("initialSavepointPath")
-        self.assert_kept(used, True, "")
-        self.assert_deleted(other + "/_metadata")
+    def test_a_resource_keeps_the_snapshots_in_its_arguments_and_pod_templates(self):
+        for case in "argument", "json", "variable", "script", "renamed":
+            path, used, other = self.renamed()
+            spec = self.resource(used)["spec"]
+            del spec["job"]["initialSavepointPath"]
+            spec["job"]["args"] = ["-s", "/data/input", {"argument": "--savepointPath=" + used, "json": json.dumps({"from": used, "to": "a"}), "renamed": "--savepointPath=" + path,
+                                                         "variable": "$(BASE)/" + os.path.basename(used)}.get(case, "job.sql")]
+            spec["podTemplate"] = {"spec": {"containers": [{"name": "flink-main-container", "env": [{"name": "BASE", "value": os.path.dirname(used)}]}]}}
+            spec["jobManager"] = {"podTemplate": {"spec": {"volumes": [{"name": "sql", "configMap": {"name": "sql"}}]}}}
+            self.kubernetes.api.store("configmaps", {"metadata": {"name": "sql"}, "data": {"job.sql": f"SET 'execution.savepoint.path' = '{used}';" * (case == "script")}})
+            self.assert_kept(used, True, case)
+            self.assertEqual(os.path.exists(other + "/_metadata"), case == "renamed", self.explain(case))
+
+    def test_an_empty_option_does_not_take_the_next_field_of_the_manifest(self):
+        for container in ({"args": ["standalone-job", "--fromSavepoint", ""]}, {"args": ["standalone-job", "--fromSavepoint"]},
+                          {"args": ["standalone-job", "-Dexecution.savepoint.path="]},
+                          {"env": [{"name": "FLINK_PROPERTIES", "value": 'execution.savepoint.path: ""\n'}]},
+                          {"env": [{"name": "FLINK_CFG_EXECUTION_SAVEPOINT_PATH", "value": ""}]},
+                          {"args": ["curl", "http://jm/jars/a/run?savepointPath=/a/savepoint-cccccc-0123456789ab&parallelism=2"]},
+                          {"args": ["standalone-job", "--savepointPath", "/data/savepoints"]}):
+            _, used, _ = self.renamed()
+            self.kubernetes.add_workload("deployments", "orders", {**container, "terminationMessagePath": "/dev/termination-log"})
+            self.assert_kept(used, False, container)
 
     def test_an_example_in_a_readme_keeps_nothing(self):
         path, used, _ = self.renamed()
