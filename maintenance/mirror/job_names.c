@@ -65,12 +65,39 @@ static void mark_writer(const struct hf_mirror_series *s, const struct hf_mirror
         json_object_set_new(names, "is_assumed", json_true());
 }
 
+static void drop_names(json_t *names)
+{
+    static const char *const inherited[] = {"id",        "name",    "cluster", "flink_version",
+                                            "directory", "resource"};
+
+    for (size_t i = 0; i < HF_COUNT_OF(inherited); i++)
+        json_object_del(names, inherited[i]);
+}
+
+/* The names of the previous restore point. If a successor was starting then, a later checkpoint is the successor's. */
+static json_t *inherited_names(const struct hf_mirror_series *s, const struct hf_mirror_job *job,
+                               const char *digest)
+{
+    const struct hf_mirror_point *newest = hf_mirror_series_newest(s);
+    json_t *successor = json_object_get(hf_mirror_series_names(s), "successor");
+    json_t *names = json_object();
+
+    json_object_update(names, hf_mirror_series_names(s));
+    if (!json_is_string(successor) ||
+        (newest != NULL && strcmp(digest, hf_json_text(newest->record, "sha256")) == 0))
+        return names;
+    json_object_del(names, "successor");
+    if (!job->is_starting || strcmp(hf_text_or(job->id, ""), json_string_value(successor)) != 0) {
+        drop_names(names);
+        json_object_set(names, "id", successor);
+    }
+    return names;
+}
+
 /* Without a job ID, the previous names stay only while the checkpoint IDs continue. The marks are for replaced_jobs.h. */
 static void mark_job(const struct hf_mirror_series *s, const struct hf_mirror_job *job, uint64_t id,
                      const char *digest, json_t *names)
 {
-    static const char *const inherited[] = {"id",        "name",    "cluster", "flink_version",
-                                            "directory", "resource"};
     const struct hf_mirror_point *before = point_before_restart(s, id, digest);
     const json_t *previous = before != NULL ? json_object_get(before->record, "job") : NULL;
     const bool was_named = hf_json_text(previous, "id")[0] != '\0';
@@ -80,8 +107,7 @@ static void mark_job(const struct hf_mirror_series *s, const struct hf_mirror_jo
     json_object_del(names, "is_assumed");
     json_object_del(names, "writer");
     if (job->has_several_jobs || (!is_named && was_named)) {
-        for (size_t i = 0; i < HF_COUNT_OF(inherited); i++)
-            json_object_del(names, inherited[i]);
+        drop_names(names);
         json_object_set_new(names, "is_ambiguous", json_true());
     } else if (!is_named && json_object_get(names, "id") != NULL) {
         json_object_set_new(names, "is_assumed", json_true());
@@ -96,21 +122,21 @@ json_t *hf_mirror_job_names(const struct hf_mirror_series *series, const struct 
                             const struct hf_mirror_options *options, uint64_t id,
                             const char *digest)
 {
-    const char *previous = hf_json_text(hf_mirror_series_names(series), "id");
     const struct hf_mirror_job unnamed = {.directory = job->directory};
+    json_t *names = inherited_names(series, job, digest);
 
-    if (job->is_starting && !job->has_several_jobs && previous[0] != '\0' &&
-        strcmp(previous, hf_text_or(job->id, "")) != 0)
+    if (job->is_starting && !job->has_several_jobs && hf_text_or(job->id, NULL) != NULL &&
+        strcmp(hf_json_text(names, "id"), job->id) != 0) {
+        json_object_set_new(names, "successor", json_string(job->id));
         job = &unnamed;
+    }
     const char *const texts[][2] = {{"id", job->id},
                                     {"name", job->name},
                                     {"cluster", job->cluster},
                                     {"flink_version", job->flink_version},
                                     {"directory", job->directory}};
     const struct hf_mirror_retention *keep = &options->retention;
-    json_t *names = json_object();
 
-    json_object_update(names, hf_mirror_series_names(series));
     mark_job(series, job, id, digest, names);
     for (size_t i = 0; i < HF_COUNT_OF(texts); i++) {
         if (hf_text_or(texts[i][1], NULL) != NULL)

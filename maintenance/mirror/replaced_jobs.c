@@ -19,23 +19,38 @@ static bool is_assumed(const struct hf_mirror_point *point)
     return json_object_get(json_object_get(point->record, "job"), "is_assumed") != NULL;
 }
 
+static bool is_of_job(const struct hf_mirror_point *point, const char *job)
+{
+    return point->state == HF_POINT_COMPLETE && strcmp(hf_mirror_point_job(point), job) == 0;
+}
+
+/* If the job had ended, the first assumed restore point is its final one. If its HA source was missing, the last one is. */
+static bool is_first_assumed(const struct hf_mirror_series *series, size_t index)
+{
+    const char *job = hf_mirror_point_job(&series->points[index]);
+
+    while (index-- > 0) {
+        if (is_of_job(&series->points[index], job))
+            return !is_assumed(&series->points[index]);
+    }
+    return true;
+}
+
 bool hf_mirror_is_last_of_replaced_job(const struct hf_mirror_series *series, size_t index)
 {
     const struct hf_mirror_point *point = &series->points[index];
-    const struct hf_mirror_point *newest = NULL;
+    const struct hf_mirror_point *newest = hf_mirror_series_newest(series);
     const char *job = hf_mirror_point_job(point);
 
-    for (const struct hf_mirror_point *later = point + 1;
-         later < series->points + series->point_count; later++) {
-        if (later->state != HF_POINT_COMPLETE)
-            continue;
-        if (job[0] != '\0' && strcmp(hf_mirror_point_job(later), job) == 0 &&
-            (is_assumed(point) || !is_assumed(later)))
+    if (newest == NULL || newest <= point || HF_MUTANT(mirror_forgets_replaced_job))
+        return false;
+    if (job[0] == '\0' &&
+        strcmp(hf_json_text(json_object_get(newest->record, "job"), "follows"), point->name) == 0)
+        return true;
+    const bool may_be_final = !is_assumed(point) || is_first_assumed(series, index);
+    for (const struct hf_mirror_point *later = point + 1; later <= newest; later++) {
+        if (is_of_job(later, job) && !(may_be_final && is_assumed(later)))
             return false;
-        newest = later;
     }
-    return newest != NULL && !HF_MUTANT(mirror_forgets_replaced_job) &&
-           (job[0] != '\0' ||
-            strcmp(hf_json_text(json_object_get(newest->record, "job"), "follows"), point->name) ==
-                0);
+    return true;
 }

@@ -8,7 +8,7 @@
 /* The ID of the job that has written the checkpoint, as far as known. "unlisted": a source lists other jobs in the
  * directory. "": no source has shown a job. */
 const char *hf_mirror_point_job(const struct hf_mirror_point *point);
-/* True for at most two restore points of each job ID, and two of the jobs that no source has listed. */
+/* True for at most three restore points of each job ID, and three of the jobs that no source has listed. */
 bool hf_mirror_is_last_of_replaced_job(const struct hf_mirror_series *series, size_t index);
 
 #endif

@@ -749,11 +749,11 @@ class JobsFromMirrors(MirrorScenario):
         self.store_job(self.zookeeper, "blue", JOB_A, self.complete(2, job=self.cp1))
         self.prepare(*self.line(), *self.zookeeper.options)
         self.zookeeper.drop("blue")
-        for number in 7, 8:
+        for number in 7, 8, 9:
             self.clock.advance(wall=HOUR)
             self.complete(number, job=self.cp1)
             self.prepare(*self.line(), *self.zookeeper.options)
-        self.assertEqual(self.numbers(), [2, 8])
+        self.assertEqual(self.numbers(), [2, 7, 9])
         self.assertIn("warning", self.holdfast("checkpoints", "restore-advice", "--folder", self.uri(self.to)).output)
 
     def mirror_in_turn(self, *checkpoints):
@@ -771,7 +771,7 @@ class JobsFromMirrors(MirrorScenario):
 
     def test_the_final_checkpoint_of_a_job_remains_although_it_was_copied_after_its_end(self):
         self.mirror_in_turn(({JOB_A: 12}, 12), ({}, 17), ({}, 18), *(({JOB_B: each}, each) for each in (1, 2, 19, 20)))
-        self.assertEqual(self.numbers(), [12, 18, 20], self.explain(""))
+        self.assertEqual(self.numbers(), [12, 17, 18, 20], self.explain(""))
         for job, number in (JOB_A, 18), (JOB_B, 20):
             self.assertRegex(self.prepare("checkpoints", "restore-advice", self.uri(self.to), job).output, f"-s [^ ]*Z-{number}-")
         self.assertIn(f"checkpoint 18 of job {JOB_A}", self.prepare("checkpoints", "restore-advice", self.uri(self.to), "--all").output)
@@ -810,6 +810,40 @@ class JobsFromMirrors(MirrorScenario):
                 self.prepare(*line)
             self.assertEqual(self.numbers(), [2, 4, 7], self.explain(service))
             self.assertRegex(self.prepare("checkpoints", "restore-advice", self.uri(self.to), JOB_B).output, "-s [^ ]*Z-7-")
+
+    def mirror_while_starting(self, cluster, job_id, number):
+        """The job has restored that checkpoint, and has none of its own."""
+        self.storage.snapshot()
+        self.clock.advance(wall=HOUR)
+        start = self.complete(number, job=self.cp1)
+        job = PluginJob(self, cluster, job_id, self.cp1, subdirectory=False, submit=False)
+        job.session.call("PUT", f"/graphs/{job_id}", flink_format.job_graph(cluster, claims=self.uri(start)))
+        job.register(start)
+        self.prepare(*self.line(), "--holdfast")
+        return job
+
+    def mirror_checkpoints_of(self, job, *numbers):
+        for number in numbers:
+            self.storage.snapshot()
+            self.clock.advance(wall=HOUR)
+            job.register(self.complete(number, job=self.cp1))
+            self.prepare(*self.line(), "--holdfast")
+
+    def test_a_successor_that_ends_between_two_runs_does_not_displace_its_predecessor(self):
+        self.mirror_in_turn(({JOB_A: 1}, 1))
+        self.zookeeper.drop("blue")
+        self.mirror_while_starting("green", JOB_B, 2).cancel()
+        self.mirror_checkpoints_of(self.mirror_while_starting("red", "c" * 32, 4), 5, 6)
+        self.assertEqual(self.numbers(), [1, 2, 4, 6], self.explain(""))
+        for job, number in (JOB_A, 2), (JOB_B, 4), ("c" * 32, 6):
+            self.assertRegex(self.prepare("checkpoints", "restore-advice", self.uri(self.to), job).output, f"-s [^ ]*Z-{number}-")
+
+    def test_the_final_checkpoint_of_a_job_that_was_never_listed_remains(self):
+        self.mirror_checkpoints_of(self.mirror_while_starting("green", JOB_B, 3), 4, 5, 6)
+        self.assertEqual(self.numbers(), [3, 6], self.explain(""))
+        self.reset()
+        self.mirror_in_turn(({}, 2), ({}, 3), *(({JOB_B: each}, each) for each in (4, 5, 6)))
+        self.assertEqual(self.numbers(), [3, 6], self.explain(""))
 
     def test_without_a_source_the_restore_point_before_the_last_restart_of_the_ids_remains(self):
         self.mirror_in_turn(*(({}, each) for each in (7, 8, 1, 2, 9, 10)))
