@@ -88,8 +88,10 @@ static bool visit_paths(struct hf_flink_settings *settings, const struct hf_flin
     json_auto_t *paths = json_object();
     json_auto_t *variables = json_object();
     json_auto_t *files = json_object();
-    struct hf_restore_words s = {
-        .paths = paths, .variables = variables, .has_no_wrapper = is_resource};
+    struct hf_restore_words s = {.paths = paths,
+                                 .variables = variables,
+                                 .has_no_wrapper = is_resource,
+                                 .lacks_flink = !is_resource && !may_start_flink(pod->spec)};
     bool is_read = hf_flink_settings_visit(settings, pod, hf_restore_words_take, &s, files);
     const char *path;
     json_t *is_renamed;
@@ -128,15 +130,16 @@ bool hf_flink_workload_paths(struct hf_flink_settings *settings, const json_t *w
                                      hf_kube_below(template, "metadata", "labels"),
                                      json_object_get(template, "spec")};
 
-    return is_redundant(workload) || !may_start_flink(pod.spec) ||
+    return is_redundant(workload) ||
            visit_paths(settings, &pod, false, is_running(workload), visit, arg);
 }
 
-/* One PodSpec with the lists of both templates of the JobManager, and a container with the job's arguments. NULL: no memory. */
+/* One PodSpec with the lists of all templates, and a container with the job's arguments and settings. NULL: no memory. */
 static json_t *pod_of_resource(const json_t *spec)
 {
     static const char *const lists[] = {"initContainers", "containers", "volumes"};
-    const json_t *const owners[] = {spec, json_object_get(spec, "jobManager")};
+    const json_t *const owners[] = {spec, json_object_get(spec, "jobManager"),
+                                    json_object_get(spec, "taskManager")};
     json_auto_t *pod = json_pack("{s:[], s:[], s:[]}", lists[0], lists[1], lists[2]);
 
     for (size_t i = 0; i < HF_COUNT_OF(owners) * HF_COUNT_OF(lists); i++) {
@@ -147,7 +150,8 @@ static json_t *pod_of_resource(const json_t *spec)
             return NULL;
     }
     json_t *container =
-        json_pack("{s:O*}", "args", json_object_get(json_object_get(spec, "job"), "args"));
+        json_pack("{s:O*, s:O*}", "args", json_object_get(json_object_get(spec, "job"), "args"),
+                  "settings", json_object_get(spec, "flinkConfiguration"));
     return json_array_append_new(json_object_get(pod, "containers"), container) == 0
                ? json_incref(pod)
                : NULL;

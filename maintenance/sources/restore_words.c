@@ -106,7 +106,7 @@ static bool is_restore_option(const struct hf_restore_words *s, const char *key,
     char nested[2 * HF_RESTORE_KEY_SIZE];
 
     if (is_short_option(key))
-        return !s->is_in_substitution &&
+        return !s->is_in_substitution && !s->lacks_flink &&
                (s->owner == HF_OPTION_OF_FLINK ||
                 (s->owner == HF_OPTION_OF_ANY && !s->has_no_wrapper &&
                  (may_be_data(path) || (s->is_assigned && path[0] == '$'))));
@@ -141,6 +141,8 @@ static void note_word(struct hf_restore_words *s, const char *word)
     s->is_in_substitution =
         !is_client && strchr(word, ')') == NULL && strstr(word, "standalone-job") == NULL &&
         (s->is_in_substitution || (s->owner == HF_OPTION_OF_FLINK && strstr(word, "$(") != NULL));
+    s->lacks_flink &= !(is_client && hf_flink_setting_is_called(s->previous, "flink")) &&
+                      strstr(word, "standalone-job") == NULL;
     s->has_client |= is_client;
     s->is_assigned = (s->is_assigned && s->distance == 0) || word[strcspn(word, "=/")] == '=';
     s->has_stop = !is_client && (s->has_stop || strcmp(word, "stop") == 0);
@@ -179,6 +181,44 @@ static void add_path(struct hf_restore_words *s, const char *path, bool is_renam
     s->has_failed |= json_object_set_new_nocheck(s->paths, path, json_boolean(is_renamed)) != 0;
 }
 
+static bool is_absolute(const char *path)
+{
+    return path[0] == '/' || strstr(path, ":/") != NULL;
+}
+
+/* False: the path does not identify a snapshot by its name. */
+static bool take_snapshot(struct hf_restore_words *s, const char *path)
+{
+    const char *slash = strrchr(path, '/');
+    const char *name = slash != NULL ? slash + 1 : path;
+
+    if (is_absolute(path) && is_snapshot_name(name))
+        add_path(s, path, false);
+    else if (is_savepoint_name(name))
+        add_path(s, name, false);
+    else
+        return false;
+    return true;
+}
+
+/* The snapshots in a list, in markup, or at the start of a longer path such as "PATH/x". */
+static void take_embedded(struct hf_restore_words *s, const char *word)
+{
+    static const char delimiters[] = ",<>()[]{}|&?`\\";
+    char item[HF_GC_FILES_PATH_MAX];
+
+    for (size_t size; *word != '\0' && !HF_MUTANT(workloads_need_whole_words);
+         word += size + (word[size] != '\0')) {
+        size = strcspn(word, delimiters);
+        snprintf(item, sizeof item, "%.*s", (int)size, word);
+        char *path = item;
+        while (path[strcspn(path, "=/")] == '=')
+            path += strcspn(path, "=") + 1;
+        while (!take_snapshot(s, path) && strchr(path, '/') != NULL)
+            *strrchr(path, '/') = '\0';
+    }
+}
+
 /* A key and its value. */
 struct setting {
     const char *key;
@@ -213,18 +253,13 @@ static void take_setting(struct hf_restore_words *s, const struct setting *t)
     const char *path = t->value;
     const char *slash = strrchr(path, '/');
     const char *name = slash != NULL ? slash + 1 : path;
-    const bool is_absolute = path[0] == '/' || strstr(path, ":/") != NULL;
     /* A program follows an option whose value is empty, and "path/to" is in a usage text. */
     const bool is_restored = s->comment == HF_IN_CODE && is_restore_option(s, t->key, path) &&
                              (path[0] == '$' || !is_program(path)) &&
                              strstr(path, "path/to/") == NULL;
 
-    if (is_absolute && is_snapshot_name(name))
-        add_path(s, path, false);
-    else if (is_savepoint_name(name))
-        add_path(s, name, false);
-    else if (is_restored && (is_absolute || has_relative_path(s, t)) &&
-             !HF_MUTANT(workloads_need_snapshot_names))
+    if (!take_snapshot(s, path) && is_restored && (is_absolute(path) || has_relative_path(s, t)) &&
+        !HF_MUTANT(workloads_need_snapshot_names))
         add_path(s, path, true);
     s->has_unknown_path |= is_restored && t->is_adjacent && t->is_computed &&
                            (strchr(path, '$') == NULL || !is_savepoint_name(name));
@@ -344,6 +379,7 @@ void hf_restore_words_take(void *arg, const char *word, const json_t *environmen
     s->has_parameter |= expanded.has_parameter;
     for (size_t i = 0; i < expanded.count; i++) {
         take_query(s, expanded.values[i], environment);
+        take_embedded(s, expanded.values[i]);
         take_word(s, expanded.values[i], expanded.is_computed);
     }
     if (s->comment != HF_IN_CODE)

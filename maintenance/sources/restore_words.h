@@ -17,6 +17,8 @@ struct hf_restore_words {
     bool has_unknown_path;
     /* Set by the caller: no script passes a "-s" on to Flink. */
     bool has_no_wrapper;
+    /* Set by the caller: no "-s" is Flink's until a word starts Flink. */
+    bool lacks_flink;
     /* A script reads its arguments, as in "$1". */
     bool has_parameter;
     /* Of script_variables.h. */

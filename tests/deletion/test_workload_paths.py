@@ -122,7 +122,7 @@ class WorkloadPaths(WithRenamedPaths):
         self.assert_intact(used)
 
     def test_a_resource_keeps_the_snapshots_in_its_arguments_and_pod_templates(self):
-        for case in "argument", "json", "variable", "script", "renamed":
+        for case in "argument", "json", "variable", "script", "renamed", "taskManager", "setting":
             path, used, other = self.renamed()
             spec = self.resource(used)["spec"]
             del spec["job"]["initialSavepointPath"]
@@ -130,9 +130,33 @@ class WorkloadPaths(WithRenamedPaths):
                                                          "variable": "$(BASE)/" + os.path.basename(used)}.get(case, "job.sql")]
             spec["podTemplate"] = {"spec": {"containers": [{"name": "flink-main-container", "env": [{"name": "BASE", "value": os.path.dirname(used)}]}]}}
             spec["jobManager"] = {"podTemplate": {"spec": {"volumes": [{"name": "sql", "configMap": {"name": "sql"}}]}}}
+            spec["taskManager"] = {"podTemplate": {"spec": {"containers": [{"env": [{"name": "FROM", "value": used * (case == "taskManager")}]}]}}}
+            spec.setdefault("flinkConfiguration", {})["env.java.opts.jobmanager"] = f"-Xss1m -Dfrom={used}" * (case == "setting")
             self.kubernetes.api.store("configmaps", {"metadata": {"name": "sql"}, "data": {"job.sql": f"SET 'execution.savepoint.path' = '{used}';" * (case == "script")}})
             self.assert_kept(used, True, case)
             self.assertEqual(os.path.exists(other + "/_metadata"), case == "renamed", self.explain(case))
+
+    def test_a_snapshot_can_be_part_of_a_word(self):
+        for form in "PATH,file:///other", "a=b,state=PATH,mode=x", "http://jm/run?programArg=--in,PATH,--p,2", "PATH/*", "PATH/.", "<value>PATH</value>", "[PATH]":
+            for is_savepoint in True, False:
+                _, used, other = self.renamed()
+                if not is_savepoint:
+                    used, _ = self.ended(self.cp2, JOB_B)
+                self.workload(["standalone-job", form.replace("PATH", used)])
+                self.assert_kept(used, True, form)
+                self.assert_deleted(other + "/_metadata")
+
+    def test_a_workload_that_does_not_mention_flink_keeps_the_snapshots_that_it_names(self):
+        for variable, script, is_kept in (("PATH", "", True), ("", "/app/start.sh -s PATH", True), ("", "/opt/bin/flink run -s /restore a.jar", True),
+                                          ("", "npm run build -s dist; backup -s /data", False)):
+            self.reset()
+            self.storage.snapshot()
+            used, _ = self.ended(self.cp1)
+            self.kubernetes.api.store("configmaps", {"metadata": {"name": "app"}, "data": {"START": script.replace("PATH", used)}})
+            self.kubernetes.add_workload("deployments", "orders", {
+                "name": "app", "image": "orders:1.4", "env": [{"name": "FROM", "value": variable.replace("PATH", used)}], "envFrom": [{"configMapRef": {"name": "app"}}]})
+            self.assertNotRegex(json.dumps(self.kubernetes.api.resources["deployments", "orders"]["spec"]["template"]["spec"]), "flink|jobmanager|savepoint")
+            self.assert_kept(used, is_kept, script)
 
     def test_an_empty_option_does_not_take_the_next_field_of_the_manifest(self):
         for container in ({"args": ["standalone-job", "--fromSavepoint", ""]}, {"args": ["standalone-job", "--fromSavepoint"]},
