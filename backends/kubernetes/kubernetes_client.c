@@ -225,7 +225,8 @@ static enum hf_status call_accepted(const struct hf_kube_client *client, struct 
     const struct hf_buf *text = &client->request.response;
     json_error_t where;
 
-    call->answer = json_loadb((const char *)text->data, text->size, 0, &where);
+    call->answer = json_loadb((const char *)text->data, text->size,
+                              call->allows_nul ? JSON_ALLOW_NUL : 0, &where);
     if (json_is_object(call->answer))
         return HF_OK;
     json_decref(call->answer);

@@ -57,6 +57,7 @@ struct hf_kube_call {
     const json_t *body; /* NULL: none */
     const char *accept; /* NULL: application/json */
     bool may_repeat;    /* carrying it out twice does no harm; always so for GET */
+    bool allows_nul;    /* strings in the answer may contain NUL bytes */
 
     int code;                        /* HTTP code of the last answer; 0: none came */
     char date[HF_KUBE_DATE_MAX + 1]; /* its Date header; "": it had none */

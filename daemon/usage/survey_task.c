@@ -314,6 +314,20 @@ static enum hf_status trash_purge(struct survey_task *task, struct hf_gc_store *
 
 /* Neither step waits for the success of the other. The purge comes first, because a full storage may
  * have no space for a plan. */
+static void log_unreadable(const struct hf_survey *survey)
+{
+    struct hf_retention_run run = {0};
+    struct hf_retention_planned planned;
+
+    if (hf_retention_write_plan(&run, survey, NULL, "", true, &planned, &(struct hf_error){0}) ==
+            HF_OK &&
+        planned.unreadable > 0)
+        hf_log_warn("retention.unreadable", "directory=%s kept=%" PRIu64 " cause=%s",
+                    hf_log_quote(survey->uri).text, planned.unreadable,
+                    hf_log_quote(hf_text_or(planned.unreadable_why, "-")).text);
+    hf_retention_run_release(&run);
+}
+
 static enum hf_status retain_in(struct survey_task *task, struct hf_gc_store *store,
                                 struct hf_error *err)
 {
@@ -330,6 +344,7 @@ static enum hf_status retain_in(struct survey_task *task, struct hf_gc_store *st
         status = hf_gc_store_open(store, err);
     if (status != HF_OK)
         return status;
+    log_unreadable(task->survey);
     const enum hf_status purged = is_due(task) ? trash_purge(task, store, sources, &why) : HF_OK;
     status = is_due(task) && has_garbage(task->survey) ? garbage_move(task, store, sources, err)
                                                        : hf_retention_record(task->survey, err);

@@ -637,6 +637,12 @@ const char *hf_need_text(const struct hf_need *need, char *out, size_t size)
                  "storage here. If the job's directory was deleted, create it as an empty "
                  "directory",
                  hf_root_text(need->root, root, sizeof root), need->cause);
+    else if (need->root->state == HF_ROOT_DECLARED && need->root->cluster[0] != '\0')
+        snprintf(out, size,
+                 "it may be needed by %s, which cannot be read: %s. Mount or configure that "
+                 "storage here. If that job does not use the file, add --unrelated %s to `gc run` "
+                 "or `gc purge`",
+                 hf_root_text(need->root, root, sizeof root), need->cause, need->root->cluster);
     else
         snprintf(out, size,
                  "it may be needed by %s, which cannot be read: %s. Mount or configure that "

@@ -65,33 +65,46 @@ static HF_PRINTF(2, 3) void note_unread(struct reading *r, const char *format, .
 
 /* ------------------------------------------------------------------------- ConfigMaps */
 
+/* Without its NUL bytes, ASCII text in UTF-16 is readable. */
+static json_t *text_of_bytes(struct hf_buf *bytes)
+{
+    size_t size = 0;
+
+    for (size_t i = 0; i < bytes->size; i++) {
+        if (bytes->data[i] != '\0')
+            bytes->data[size++] = bytes->data[i] > 0x7f ? '?' : bytes->data[i];
+    }
+    return json_stringn(size > 0 ? (const char *)bytes->data : "", size);
+}
+
 /* kubectl puts a file into binaryData if it is not UTF-8, as with a comment in Latin-1. */
-static json_t *text_of_binary(const char *base64)
+static json_t *text_of_entry(json_t *value, bool is_binary)
 {
     hf_auto_buf struct hf_buf bytes = HF_BUF(MAP_BYTES_MAX);
+    const char *text = json_string_value(value);
 
-    if (!hf_base64_decode(&bytes, base64))
-        return NULL;
-    for (size_t i = 0; i < bytes.size; i++) {
-        if (bytes.data[i] == '\0' || bytes.data[i] > 0x7f)
-            bytes.data[i] = '?';
-    }
-    return json_stringn(bytes.size > 0 ? (const char *)bytes.data : "", bytes.size);
+    if (!is_binary && strlen(text) == json_string_length(value))
+        return json_incref(value);
+    return (is_binary ? hf_base64_decode(&bytes, text)
+                      : hf_buf_append(&bytes, text, json_string_length(value)))
+               ? text_of_bytes(&bytes)
+               : NULL;
 }
 
 /* The entries of a ConfigMap as texts. NULL: no memory, or an entry is not base64. */
 static json_t *entries_of(json_t *map)
 {
-    json_t *data = json_object_get(map, "data");
-    json_auto_t *entries = json_is_object(data) ? json_incref(data) : json_object();
+    json_auto_t *entries = json_object();
     const char *key;
     json_t *value;
 
-    json_object_foreach(json_object_get(map, "binaryData"), key, value)
-    {
-        if (json_is_string(value) &&
-            json_object_set_new(entries, key, text_of_binary(json_string_value(value))) != 0)
-            return NULL;
+    for (int is_binary = 0; is_binary <= 1; is_binary++) {
+        json_object_foreach(json_object_get(map, is_binary ? "binaryData" : "data"), key, value)
+        {
+            if (json_is_string(value) &&
+                json_object_set_new(entries, key, text_of_entry(value, is_binary)) != 0)
+                return NULL;
+        }
     }
     return json_incref(entries);
 }
@@ -109,8 +122,8 @@ static const json_t *map_data(struct reading *r, const json_t *reference)
         return NULL;
     snprintf(key, sizeof key, "%s/%s", r->pod->namespace_, name);
     json_t *kept = json_object_get(r->from->maps, key);
-    if (kept == NULL && hf_kube_map_path(r->pod->namespace_, name, path)) {
-        struct hf_kube_call call = {.method = "GET", .path = path};
+    if (kept == NULL && hf_kube_is_name(name) && hf_kube_map_path(r->pod->namespace_, name, path)) {
+        struct hf_kube_call call = {.method = "GET", .path = path, .allows_nul = true};
         enum hf_status status = hf_kube_call(r->from->client, &call, &err);
         if (status == HF_OK) {
             kept = entries_of(call.answer);
@@ -176,8 +189,9 @@ static void visit_words(const struct reading *r, const char *text)
     for (size_t size; *text != '\0'; text += size) {
         size = strcspn(text, separators);
         if (size == 0) {
-            if (*text++ == '\n')
-                r->visit(r->arg, "\n", r->variables);
+            if (*text == '\n' || *text == ';')
+                r->visit(r->arg, *text == ';' ? ";" : "\n", r->variables);
+            text++;
             continue;
         }
         snprintf(word, sizeof word, "%.*s", (int)size, text);

@@ -44,7 +44,7 @@ bool hf_flink_setting_is_called(const char *name, const char *letters);
 /* `environment` is {name: value} of the pod's variables so far, with null for an unknown value. */
 typedef void (*hf_flink_word_visit)(void *arg, const char *word, const json_t *environment);
 /* Visits every word in the pod's settings. "$?" stands for an unknown value. The name of a variable and "=" precede
- * its value. "\n" ends a line, and "" an argument or a value. `files` is as in struct hf_flink_pod_option. False: a ConfigMap that exists could not be read, or no memory. */
+ * its value. "\n" ends a line, ";" a command, and "" an argument or a value. `files` is as in struct hf_flink_pod_option. False: a ConfigMap that exists could not be read, or no memory. */
 HF_MUST_USE bool hf_flink_settings_visit(struct hf_flink_settings *settings,
                                          const struct hf_flink_pod *pod, hf_flink_word_visit visit,
                                          void *arg, json_t *files);

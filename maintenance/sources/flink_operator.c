@@ -77,7 +77,7 @@ static void add_restore_path(const struct listing *l, const char *path)
     root.state = HF_ROOT_DECLARED;
     root.uri = path;
     /* A savepoint references no file outside its own directory. */
-    root.self_contained =
+    root.self_contained |=
         (strncmp(path, "savepoint-", 10) == 0 || strstr(path, "/savepoint-") != NULL) &&
         strstr(path, "/chk-") == NULL;
     hf_roots_add(l->roots, &root);
@@ -238,6 +238,7 @@ static void on_workload_path(void *arg, const struct hf_workload_path *found)
         return;
     }
     l.root.start = found->is_submitted ? HF_START_NEXT : HF_START_FIRST;
+    l.root.self_contained = found->is_mention;
     if (found->cluster_id != NULL) {
         snprintf(cluster, sizeof cluster, "%.*s/%s", (int)strcspn(l.root.cluster, "/"),
                  l.root.cluster, found->cluster_id);

@@ -113,9 +113,10 @@ static bool visit_paths(struct hf_flink_settings *settings, const struct hf_flin
         const bool has_id = !is_resource && json_is_true(is_renamed) &&
                             hf_flink_settings_read(settings, pod, &ids) && ids.is_known &&
                             json_array_size(ids.ids) > 0;
-        visit(arg, &(struct hf_workload_path){
-                       path, json_is_true(is_renamed), is_submitted,
-                       has_id ? json_string_value(json_array_get(ids.ids, 0)) : NULL});
+        visit(arg,
+              &(struct hf_workload_path){
+                  path, json_is_true(is_renamed), is_submitted,
+                  has_id ? json_string_value(json_array_get(ids.ids, 0)) : NULL, s.lacks_flink});
         json_decref(ids.ids);
     }
     return is_read && !s.has_failed;

@@ -15,14 +15,16 @@ struct hf_workload_path {
     bool is_submitted;
     /* With `is_renamed`: the cluster ID that the workload sets. NULL: it is unknown. */
     const char *cluster_id;
+    /* Nothing shows that the workload starts Flink, so the path may be an example. */
+    bool is_mention;
 };
 typedef void (*hf_workload_path_visit)(void *arg, const struct hf_workload_path *found);
 
 /* Visits each of Flink's restore paths, and each path that ends in a name that Flink gives to a snapshot,
- * whichever option has it. Reads the ConfigMaps of a workload that mentions Flink. False: one of them could not be read. */
+ * whichever option has it. False: a ConfigMap of the workload could not be read. */
 HF_MUST_USE bool hf_flink_workload_paths(struct hf_flink_settings *settings, const json_t *workload,
                                          hf_workload_path_visit visit, void *arg);
-/* The same for the pod templates and the job's arguments in a resource of the operator, as with Beam or an SQL runner. */
+/* The same for the pod templates, the job's arguments and the settings in a resource of the operator, as with Beam or an SQL runner. */
 HF_MUST_USE bool hf_flink_resource_paths(struct hf_flink_settings *settings, const json_t *resource,
                                          hf_workload_path_visit visit, void *arg);
 

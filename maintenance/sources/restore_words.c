@@ -10,6 +10,7 @@
 #include "maintenance/sources/flink_kubernetes_settings.h"
 #include "maintenance/sources/script_variables.h"
 
+#include <ctype.h>
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
@@ -132,6 +133,23 @@ static bool is_jar_of_job(const struct hf_restore_words *s, const char *word)
            (s->previous[0] != '-' || strcmp(s->previous, "-d") == 0);
 }
 
+static bool is_plain_word(const char *word)
+{
+    return isalpha((unsigned char)word[0]) != 0 &&
+           word[1 + strspn(word + 1, "abcdefghijklmnopqrstuvwxyz")] == '\0';
+}
+
+/* In prose, as in "submits jobs with flink run", a plain word precedes the program's name on its line. */
+static bool is_flink_command(const struct hf_restore_words *s, const char *word)
+{
+    static const char *const prefixes[] = {"exec", "then",  "do",   "else", "if",
+                                           "sudo", "nohup", "time", "flink"};
+
+    return hf_flink_setting_is_called(word, "flink") &&
+           (strchr(word, '/') != NULL || s->distance > 0 || !is_plain_word(s->previous) ||
+            is_one_of(s->previous, prefixes, HF_COUNT_OF(prefixes)));
+}
+
 static void note_word(struct hf_restore_words *s, const char *word)
 {
     static const char *const others[] = {"ln", "test", "[", "[[", "ls", "du", "curl", "cancel"};
@@ -141,8 +159,8 @@ static void note_word(struct hf_restore_words *s, const char *word)
     s->is_in_substitution =
         !is_client && strchr(word, ')') == NULL && strstr(word, "standalone-job") == NULL &&
         (s->is_in_substitution || (s->owner == HF_OPTION_OF_FLINK && strstr(word, "$(") != NULL));
-    s->lacks_flink &= !(is_client && hf_flink_setting_is_called(s->previous, "flink")) &&
-                      strstr(word, "standalone-job") == NULL;
+    s->lacks_flink &= !(is_client && s->follows_flink) && strstr(word, "standalone-job") == NULL;
+    s->follows_flink = is_flink_command(s, word);
     s->has_client |= is_client;
     s->is_assigned = (s->is_assigned && s->distance == 0) || word[strcspn(word, "=/")] == '=';
     s->has_stop = !is_client && (s->has_stop || strcmp(word, "stop") == 0);
@@ -256,11 +274,13 @@ static void take_setting(struct hf_restore_words *s, const struct setting *t)
     /* A program follows an option whose value is empty, and "path/to" is in a usage text. */
     const bool is_restored = s->comment == HF_IN_CODE && is_restore_option(s, t->key, path) &&
                              (path[0] == '$' || !is_program(path)) &&
-                             strstr(path, "path/to/") == NULL;
+                             strstr(path, "path/to/") == NULL && strncmp(path, "http://", 7) != 0 &&
+                             strncmp(path, "https://", 8) != 0;
 
     if (!take_snapshot(s, path) && is_restored && (is_absolute(path) || has_relative_path(s, t)) &&
         !HF_MUTANT(workloads_need_snapshot_names))
         add_path(s, path, true);
+    s->lacks_flink &= !is_restored;
     s->has_unknown_path |= is_restored && t->is_adjacent && t->is_computed &&
                            (strchr(path, '$') == NULL || !is_savepoint_name(name));
 }
@@ -363,6 +383,12 @@ void hf_restore_words_take(void *arg, const char *word, const json_t *environmen
 
     if (word[0] == '\0' || word[0] == '\n') {
         end_line(s, word[0] == '\0');
+        return;
+    }
+    /* The next command has its own options, unless a variable collects them. */
+    if (strcmp(word, ";") == 0) {
+        s->owner = s->is_assigned ? s->owner : HF_OPTION_OF_ANY;
+        s->distance += 2;
         return;
     }
     s->is_continued = strcmp(word, "\\") == 0;

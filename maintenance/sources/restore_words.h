@@ -19,6 +19,7 @@ struct hf_restore_words {
     bool has_no_wrapper;
     /* Set by the caller: no "-s" is Flink's until a word starts Flink. */
     bool lacks_flink;
+    bool follows_flink;
     /* A script reads its arguments, as in "$1". */
     bool has_parameter;
     /* Of script_variables.h. */

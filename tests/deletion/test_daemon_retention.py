@@ -551,6 +551,16 @@ class DaemonRetention(Retention):
         self.assert_intact(suspended)
         self.assertIn(f"/mistyped {messages.ROOT_IS_MISSING}", report["retention"]["error"] or "")
 
+    def test_the_daemon_logs_the_files_that_an_unreadable_restore_path_keeps(self):
+        _, shared = self.ended(self.cp1)
+        self.kubernetes.add_workload("deployments", "orders", {"args": ["standalone-job", "-s", f"unknown://other/{JOB_B}/chk-12"]})
+        self.clock.advance(wall=40 * DAY)
+        self.configure({"retention.ha-services": "kubernetes", "orphans.kubernetes": "true", "orphans.kubernetes.kubeconfig": self.sandbox.kubeconfig,
+                        "orphans.watch": "false", "orphans.interval": "1d"})
+        self.turn()
+        self.assert_exist(shared)
+        self.assertRegex(read(self.daemon.log), b"retention.unreadable .*default/orders")
+
     def test_a_stopped_deployment_keeps_its_restore_path(self):
         (declared, _), (ended, _) = self.ended(self.cp1), self.ended(self.cp1, JOB_B)
         self.kubernetes.add_workload("deployments", "orders", {"args": ["standalone-job", "--fromSavepoint", self.uri(declared)]})

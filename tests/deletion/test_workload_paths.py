@@ -1,7 +1,9 @@
 """The forms in which a job or a Kubernetes workload can name its snapshot."""
+import base64
 import itertools
 import json
 import os
+import re
 from pathlib import Path
 
 from tests.deletion.clock import DAY
@@ -63,6 +65,8 @@ class WorkloadPaths(WithRenamedPaths):
                      (["sh", "-c", 'flink run -m $(curl -s consul/jm) "$JOB_JAR" -s earliest || echo "flink run -s /path/to/savepoint"'], {}, False),
                      (["sh", "-c", 'FROM=$(cat /mnt/last)\nflink run -s $FROM a.jar'], {}, False),
                      (["sql-client.sh"], {"SQL": "-- SET 'execution.savepoint.path' = '/a';\n/*\nSET 'execution.savepoint.path' = '/b'; */"}, False),
+                     (["sh", "-c", 'echo "backup of flink run history"; pg_dump -s flinkdb'], {}, False),
+                     (["kubectl", "-n", "flink", "run", "x", "-s", "https://kubernetes.default"], {}, False),
                      (["sql-client.sh"], {"SQL": "/* a */\n-- b\nSET 'execution.savepoint.path' = 'restore';"}, True),
                      (["standalone-job"], {"FLINK_CFG_EXECUTION_SAVEPOINT_PATH": "restore"}, True),
                      (["standalone-job"], {"FLINK_PROPERTIES": "execution.savepoint.path: restore"}, True),
@@ -148,15 +152,32 @@ class WorkloadPaths(WithRenamedPaths):
 
     def test_a_workload_that_does_not_mention_flink_keeps_the_snapshots_that_it_names(self):
         for variable, script, is_kept in (("PATH", "", True), ("", "/app/start.sh -s PATH", True), ("", "/opt/bin/flink run -s /restore a.jar", True),
-                                          ("", "npm run build -s dist; backup -s /data", False)):
+                                          ("", "flink run -s /restore a.jar", True), ("", "npm run build -s dist; backup -s /data", False),
+                                          ("", "Submits jobs with flink run -s when a savepoint exists", False),
+                                          ("", f"such as unknown://other/{JOB_B}/chk-12 or /dev/missing/{JOB_B}/chk-12", False)):
             self.reset()
             self.storage.snapshot()
-            used, _ = self.ended(self.cp1)
+            used, shared = self.ended(self.cp1)
             self.kubernetes.api.store("configmaps", {"metadata": {"name": "app"}, "data": {"START": script.replace("PATH", used)}})
             self.kubernetes.add_workload("deployments", "orders", {
-                "name": "app", "image": "orders:1.4", "env": [{"name": "FROM", "value": variable.replace("PATH", used)}], "envFrom": [{"configMapRef": {"name": "app"}}]})
+                "name": "app", "image": "orders:1.4", "env": [{"name": "FROM", "value": variable.replace("PATH", used)}], "envFrom": [{"configMapRef": {"name": name}} for name in ("app", "a/b")]})
             self.assertNotRegex(json.dumps(self.kubernetes.api.resources["deployments", "orders"]["spec"]["template"]["spec"]), "flink|jobmanager|savepoint")
             self.assert_kept(used, is_kept, script)
+            self.assertEqual((self.expire().code, os.path.exists(shared)), (0, is_kept), self.explain(script))
+
+    def test_a_config_map_in_utf_16_is_read(self):
+        _, used, _ = self.renamed()
+        self.kubernetes.api.store("configmaps", {"metadata": {"name": "app"}, "binaryData": {"START": base64.b64encode(f"run {used}".encode("utf-16")).decode()}})
+        self.kubernetes.add_workload("deployments", "orders", {"envFrom": [{"configMapRef": {"name": "app"}}]})
+        self.assert_kept(used, True, "")
+
+    def test_the_suggested_option_releases_the_files_behind_an_unreadable_restore_path(self):
+        _, shared = self.ended(self.cp1)
+        self.workload(["standalone-job", "-s", f"/dev/missing/{JOB_B}/chk-12"])
+        suggested = re.search("add (--unrelated [^ ]+) to", self.expire("--unclaimed").output)
+        self.assertTrue(suggested and os.path.exists(shared), self.explain(""))
+        self.assertEqual(self.expire("--unclaimed", *suggested[1].split()).code, 0, self.explain(""))
+        self.assert_deleted(shared)
 
     def test_an_empty_option_does_not_take_the_next_field_of_the_manifest(self):
         for container in ({"args": ["standalone-job", "--fromSavepoint", ""]}, {"args": ["standalone-job", "--fromSavepoint"]},
