@@ -113,6 +113,9 @@ class Sandbox:
         self.replicas.start(replicas, {"store": f"file://{self.work}/store", "gc.state-dir": self.state_directory("daemon"), **self._storage_settings, **endpoint,
                                        **(settings or {})})
         self.zookeeper.reset(self._door_port if door else self._zookeeper_port)
+        if in_bucket:
+            # A bucket truncates times to seconds. Without this step, a new file would usually appear older than the daemon's start, but not always.
+            self.clock.advance(wall=1)
 
     def restart_daemon(self, changed_settings: Mapping[str, str] | None = None) -> None:
         self.replicas.kill()

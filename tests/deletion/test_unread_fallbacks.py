@@ -268,7 +268,7 @@ class UnreadFallbacks(WithRecorder):
             access.write_text("ops admin * token ops-token-0123456789\nteam admin team/* token team-token-0123456789\n", "utf-8")
             token.write_text("team-token-0123456789", "utf-8")
             self.daemon.token = "ops-token-0123456789"
-            self.sandbox.restart_daemon({"security.access-file": str(access)})
+            self.sandbox.reconfigure_daemon({"security.access-file": str(access)})
             output = self.clean("--token-file", str(token)).output
             self.assertEqual(([os.path.exists(each) for each in files], old in output), ([case in ("registered", "forgotten")] * 2, False), self.explain(case))
 
