@@ -6,7 +6,8 @@ when leadership is lost, stay alive as a standby, and not disturb the job under 
 a standby does not come back when it leads again, as jobs do whose graph a lost connection to ZooKeeper kept from being removed.
 
 With --ha alone it is an unmodified Flink, whose ZooKeeper is holdfastd: the checkpoint that the woken leader completes is refused. The new
-leader has newer checkpoints by then, so the error says that the outcome is unknown, and Flink keeps the files.
+leader has newer checkpoints by then, so the error says that the outcome is unknown, and Flink keeps the files. Occasionally the woken leader
+processes the failure of its tasks first, and aborts the checkpoint without a write. That trial is repeated, because the test must see a refusal.
 """
 import time
 
@@ -17,6 +18,7 @@ from tests.lib.holdfastd import History
 from tests.lib.rig import Parser, Rig, main_guard, reported
 
 RETAINED = 2
+TRIALS = 3
 TTL_MS = 6000
 #: How much later than its time-to-live a silent leader may be replaced; the rest is a loaded machine's.
 SLACK_MS = 8000
@@ -118,14 +120,25 @@ def check_restarts(leader, start, stale, stale_start):
     return len(failures)
 
 
+def was_aborted(lines, number, start):
+    """Whether Flink aborted this checkpoint because the job's tasks had failed."""
+    failure = lines.first(f"Failed to trigger or complete checkpoint {number} ", start)
+    cause = failure and lines.first("CheckpointException", failure[0].index)
+    return bool(cause) and "Checkpoint Coordinator is suspending" in cause[0].text
+
+
 def refused_by_door(rig, stale, job, start, result):
-    """The checkpoint that was under way when the leader fell asleep: refused, and its files are kept."""
+    """The checkpoint that was pending at the pause must be refused, and keep its files. False if Flink did not try to write it."""
     pending = result["checkpoint_pending_at_pause"]
+    if was_aborted(stale.lines, pending, start) and not stale.lines.first(rig.ha.refused, start):
+        rig.say(f"Flink aborted checkpoint {pending} before it tried to write it")
+        return False
     stale.lines.wait_for(rig.ha.refused, 60, f"the refusal of checkpoint {pending}", start, stale)
     require(rig.ha.door.metric("holdfast_door_fenced_total") >= 1, "holdfastd counted no write that it refused")
     folder = rig.flink.checkpoint_folder(job)
     require(pending in checkpoints.complete_on_disk(folder), f"the files of checkpoint {pending} were deleted")
     rig.say(f"checkpoint {pending} was refused, and its files are kept")
+    return True
 
 
 def finish(rig, job, watcher, history, result):
@@ -159,12 +172,13 @@ def stays_cancelled(rig, job, leader, stale):
     require(all(entry["status"] == "SUSPENDED" for entry in listed), f"the cancelled job is back: {listed}")
 
 
-def run(args, result):
+def run(args, work, result):
+    """False if the trial must be repeated."""
     # What the leader asked of the TaskManager before it slept is answered by then, and still counts.
     options = {"execution.checkpointing.interval": "200 ms", "execution.checkpointing.num-retained": str(RETAINED),
                "pekko.ask.timeout": "120 s", "akka.ask.timeout": "120 s"}  # up to Flink 1.17 it has the other name
     ha_options = {"session_ms": TTL_MS} if args.ha == "alone" else {"flink_options": {"holdfast.session.timeout": f"{TTL_MS} ms"}}
-    with Rig("stale-leader", args.flink, args.ha, args.work, options, ha_options) as rig:
+    with Rig("stale-leader", args.flink, args.ha, work, options, ha_options) as rig:
         cluster = rig.flink
         leader = cluster.start()
         job = cluster.submit(maven.job_jar(), "--name", "stale", "--state-bytes", 5_000_000, "--rate", 200)
@@ -175,17 +189,18 @@ def run(args, result):
         successor = sleep_through_deposition(rig, job, leader, result)
         start = leader.lines.mark()
         wake(rig, job, leader, successor, result)
-        if args.ha == "alone":
-            refused_by_door(rig, leader, job, start, result)
+        is_complete = args.ha != "alone" or refused_by_door(rig, leader, job, start, result)
         finish(rig, job, watcher, history, result)
         stays_cancelled(rig, job, successor, leader)
+    return is_complete
 
 
 def main():
     args = arguments()
     result = {"flink_version": maven.flink_version(args.flink), "ha": args.ha, "ttl_ms": TTL_MS}
     with reported(args.json, result):
-        run(args, result)
+        folders = [args.work, *(args.work and f"{args.work}/trial-{number}" for number in range(2, TRIALS + 1))]
+        require(any(run(args, work, result) for work in folders), f"the stale leader tried to write its checkpoint in none of {TRIALS} trials")
     print("stale_leader: everything held")
     return 0
 
