@@ -50,6 +50,10 @@ static const struct kind {
     {"Deployment", "apps", "deployments", false},
     {"StatefulSet", "apps", "statefulsets", false},
     {"Job", "batch", "jobs", false},
+    {"CronJob", "batch", "cronjobs", false},
+    {"DaemonSet", "apps", "daemonsets", false},
+    {"ReplicaSet", "apps", "replicasets", false},
+    {"ReplicationController", "", "replicationcontrollers", false},
     {"FlinkDeployment", "flink.apache.org", "flinkdeployments", false},
     {"FlinkSessionJob", "flink.apache.org", "flinksessionjobs", true},
     {"FlinkStateSnapshot", "flink.apache.org", "flinkstatesnapshots", true},
@@ -411,11 +415,15 @@ static bool is_listed(const struct hf_kube_files *f, const char *resource, const
 enum hf_status hf_kube_files_prove(struct hf_kube_files *f, const char *resource,
                                    const char *namespace_, struct hf_error *err)
 {
-    size_t used = strlen(f->lacking);
+    const size_t used = strlen(f->lacking);
+    char all[sizeof f->lacking + 2];
+    char one[64];
 
     if (f->is_complete || is_listed(f, resource, namespace_))
         return HF_OK;
-    if (strstr(f->lacking, resource) == NULL)
+    snprintf(all, sizeof all, ",%s,", f->lacking);
+    snprintf(one, sizeof one, ",%s,", resource);
+    if (strstr(all, one) == NULL)
         snprintf(f->lacking + used, sizeof f->lacking - used, "%s%s", used > 0 ? "," : "",
                  resource);
     return hf_error_set(err, HF_INVALID,

@@ -227,6 +227,8 @@ static enum hf_status take_owners(struct finding *f, const struct hf_orphans *or
         hf_cli_warn("not checked: %s that may own a cluster: %s",
                     candidates.clusters[0]->rows_failure[0].what,
                     candidates.clusters[0]->rows_failure[0].why);
+    if (candidates.skipped[0] != '\0')
+        hf_cli_warn("not checked: %s", candidates.skipped);
     for (size_t i = 0; status == HF_OK && i < candidates.count; i++) {
         const char *id = candidates.clusters[i]->cluster.id;
         if (!owner_of(candidates.clusters[i], owner, sizeof owner))

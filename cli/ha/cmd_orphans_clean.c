@@ -176,6 +176,8 @@ static int clean_anew(struct hf_orphans_command *c, const char *name, bool is_un
     struct hf_orphans_done done = hf_cli_plan_count(evidence);
     done.bytes = hf_cli_plan_bytes(evidence);
     hf_orphans_name(&evidence->cluster, full_name);
+    if (c->orphans->found.skipped[0] != '\0')
+        hf_cli_warn("not checked: %s", c->orphans->found.skipped);
     if (!clean_confirm(c, full_name, evidence->cluster.store, &done, &code))
         return code;
     if (hf_orphans_clean(c->orphans, index, &done, &err) == HF_OK)

@@ -185,7 +185,7 @@ static enum hf_workload workloads_want(const struct hf_evidence *e)
     for (size_t i = 0; i < e->count_workload; i++) {
         const struct hf_ev_workload *w = &e->rows_workload[i];
         if (w->component == HF_EV_TASK_MANAGER || w->unread[0] != '\0' || w->deleted_ms != 0 ||
-            w->ended)
+            w->ended || w->kind == HF_EV_CRON_JOB)
             continue;
         if (w->wanted > 0)
             return HF_WORKLOAD_STARTING;

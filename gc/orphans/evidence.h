@@ -131,13 +131,17 @@ enum {
     X(CORRUPT, "corrupt")       /* there, but not a serialized Java object */
 
 /* Kinds of workloads that can start JobManagers. */
-#define HF_EVIDENCE_WORKLOADS(X)                                \
-    X(DEPLOYMENT, "Deployment")                                 \
-    X(STATEFUL_SET, "StatefulSet")                              \
-    X(BATCH_JOB, "Job")                                         \
-    X(WORKLOAD_OTHER, "other")                                  \
-    X(DEPLOYMENT_CONFIG, "DeploymentConfig") /* of OpenShift */ \
-    X(YARN_APPLICATION, "YARN application")  /* that has not ended; `unread` says why it counts */
+#define HF_EVIDENCE_WORKLOADS(X)                                                                   \
+    X(DEPLOYMENT, "Deployment")                                                                    \
+    X(STATEFUL_SET, "StatefulSet")                                                                 \
+    X(BATCH_JOB, "Job")                                                                            \
+    X(WORKLOAD_OTHER, "other")                                                                     \
+    X(DEPLOYMENT_CONFIG, "DeploymentConfig") /* of OpenShift */                                    \
+    X(YARN_APPLICATION, "YARN application")  /* that has not ended; `unread` says why it counts */ \
+    X(CRON_JOB, "CronJob")                                                                         \
+    X(DAEMON_SET, "DaemonSet")                                                                     \
+    X(REPLICA_SET, "ReplicaSet")                                                                   \
+    X(REPLICATION_CONTROLLER, "ReplicationController")
 
 /* The process in a workload or pod. TaskManagers alone do not make a cluster live, but
  * they keep its metadata. */
@@ -164,16 +168,16 @@ enum {
  * take one of these. A domain that was needed and not looked at makes the verdict
  * UNKNOWN: objects, leaders and entries of every cluster, and on Kubernetes also
  * workloads, pods and resources. */
-#define HF_EVIDENCE_DOMAINS(X)                                                                \
-    X(DOMAIN_OBJECTS, "objects")     /* all HA objects of the cluster, by name */             \
-    X(DOMAIN_LEADERS, "leaders")     /* annotations, latches */                               \
-    X(DOMAIN_ENTRIES, "entries")     /* what the objects hold, decoded */                     \
-    X(DOMAIN_FILES, "files")         /* the files that pointers name */                       \
-    X(DOMAIN_RESULTS, "results")     /* job result store */                                   \
-    X(DOMAIN_WORKLOADS, "workloads") /* Deployments, StatefulSets, Jobs, DeploymentConfigs */ \
-    X(DOMAIN_PODS, "pods")                                                                    \
-    X(DOMAIN_RESOURCES,                                                                       \
-      "resources") /* FlinkDeployments, FlinkSessionJobs; not installed: looked */            \
+#define HF_EVIDENCE_DOMAINS(X)                                                     \
+    X(DOMAIN_OBJECTS, "objects")     /* all HA objects of the cluster, by name */  \
+    X(DOMAIN_LEADERS, "leaders")     /* annotations, latches */                    \
+    X(DOMAIN_ENTRIES, "entries")     /* what the objects hold, decoded */          \
+    X(DOMAIN_FILES, "files")         /* the files that pointers name */            \
+    X(DOMAIN_RESULTS, "results")     /* job result store */                        \
+    X(DOMAIN_WORKLOADS, "workloads") /* of HF_EVIDENCE_WORKLOADS */                \
+    X(DOMAIN_PODS, "pods")                                                         \
+    X(DOMAIN_RESOURCES,                                                            \
+      "resources") /* FlinkDeployments, FlinkSessionJobs; not installed: looked */ \
     X(DOMAIN_REST, "rest")
 
 #define HF_EVIDENCE_WORD(name, text) HF_EV_##name,

@@ -106,8 +106,10 @@ static void look_at_workload(struct hf_verdict_judge *judge, const struct hf_ev_
     else if (workload->wanted == 0 && HF_MUTANT(verdict_zero_is_gone))
         return;
     else if (workload->wanted == 0)
-        hf_verdict_show(judge, HF_VERDICT_FOR_SCALED_TO_ZERO, "%s %s/%s is scaled to zero", kind,
-                        workload->namespace_, workload->name);
+        hf_verdict_show(
+            judge, HF_VERDICT_FOR_SCALED_TO_ZERO, "%s %s/%s %s", kind, workload->namespace_,
+            workload->name,
+            workload->kind == HF_EV_CRON_JOB ? "can start it again" : "is scaled to zero");
     else
         hf_verdict_show(judge, HF_VERDICT_FOR_WANTED,
                         "%s %s/%s has %llu desired replica(s), but none is ready", kind,

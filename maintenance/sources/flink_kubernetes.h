@@ -1,16 +1,8 @@
-/* maintenance/sources/flink_kubernetes.h: observes unmodified Flink on Kubernetes: the HA
- * ConfigMaps of every version, and everything that could own them: Deployments, StatefulSets, Jobs,
- * OpenShift's DeploymentConfigs, pods, and the resources of Flink's operator.
+/* maintenance/sources/flink_kubernetes.h: observes stock Flink on Kubernetes: the HA ConfigMaps of every version, and
+ * everything that could own them: workloads (workload_kinds.h), pods, and the resources of Flink's operator.
  *
- * Rights (docs/concepts/orphans.md):
- *
- *    get, list  configmaps
- *    list       pods, apps/deployments, apps/statefulsets, batch/jobs
- *    list       flinkdeployments and flinksessionjobs of flink.apache.org, where installed
- *    list       deploymentconfigs of apps.openshift.io, where installed
- *
- * A kind that may not be read becomes a failure in the evidence, so that no cluster is called
- * left over because a right is missing. */
+ * docs/concepts/orphans.md lists the permissions. A required kind that cannot be listed becomes a failure in the
+ * evidence, so that no cluster is called orphaned because a permission is missing. */
 #ifndef HF_MAINTENANCE_SOURCES_FLINK_KUBERNETES_H
 #define HF_MAINTENANCE_SOURCES_FLINK_KUBERNETES_H
 

@@ -15,6 +15,7 @@
 #include "maintenance/sources/flink_kubernetes_settings.h"
 #include "maintenance/sources/flink_operator.h"
 #include "maintenance/sources/result_stores.h"
+#include "maintenance/sources/workload_kinds.h"
 #include "backends/kubernetes/kubernetes_json.h"
 #include "backends/kubernetes/kubernetes_names.h"
 #include "base/mutant.h"
@@ -61,6 +62,7 @@ struct observer {
     json_t *used_roots; /* the same roots as keys, without outer slashes */
     /* "namespace/name" of each FlinkDeployment with its running_backend, if that is known. */
     json_t *backends;
+    struct hf_unlisted_kinds unlisted;
 };
 
 /* ------------------------------------------------------------------------------- index */
@@ -329,10 +331,11 @@ static void owners_by_settings(struct observer *o, struct owners *owners, const 
 
     if (is_labelled(o, owners, c))
         return;
-    /* A custom image may start a JobManager without any argument that says so. */
-    if (c->rests && component != HF_EV_TASK_MANAGER)
-        manages = manages || spec_has(containers, "flink");
-    if (!manages && !spec_has(containers, "cluster-id"))
+    /* A custom image may start a JobManager without any argument that says so. Most CronJobs that mention Flink are
+     * chores, such as a cleanup, and would make their namespace unknown for ever. */
+    const bool may_be_custom = c->rests && c->kind != HF_EV_CRON_JOB;
+    if (!manages && !spec_has(containers, "cluster-id") &&
+        !(c->rests && component != HF_EV_TASK_MANAGER && spec_has(containers, "flink")))
         return;
     if (!hf_flink_settings_read(&o->settings, &c->pod, &ids)) {
         owners->status = HF_NO_MEMORY;
@@ -343,8 +346,8 @@ static void owners_by_settings(struct observer *o, struct owners *owners, const 
         owners_take_id(o, owners, c->pod.namespace_, json_string_value(id));
     }
     json_decref(ids.ids);
-    if (owners->count == 0 && c->rests && component != HF_EV_TASK_MANAGER && !ids.is_known &&
-        ids.unread[0] != '\0')
+    if (owners->count == 0 && (may_be_custom || (c->rests && manages)) &&
+        component != HF_EV_TASK_MANAGER && !ids.is_known && ids.unread[0] != '\0')
         owners_doubt(o, owners, c, ids.unread);
 }
 
@@ -381,8 +384,8 @@ static void tell_other_roots(const struct observer *o)
 
 /* --------------------------------------------------------------------------- workloads */
 
-/* Wanted and ready replicas. Kubernetes' default for both fields is 1. A Job has its own fields:
- * parallelism, suspend, and conditions that say when it has ended. */
+/* Desired and ready replicas; Kubernetes' default is 1. A Job and a DaemonSet have their own fields, and a CronJob
+ * runs nothing itself. */
 static void workload_count(const json_t *item, struct hf_ev_workload *row)
 {
     const json_t *spec = json_object_get(item, "spec");
@@ -393,6 +396,10 @@ static void workload_count(const json_t *item, struct hf_ev_workload *row)
 
     row->ready = (uint64_t)json_integer_value(json_object_get(status, "readyReplicas"));
     row->wanted = wanted != NULL ? (uint64_t)json_integer_value(wanted) : 1;
+    if (row->kind == HF_EV_CRON_JOB || row->kind == HF_EV_DAEMON_SET) {
+        row->wanted = (uint64_t)hf_json_int(status, "desiredNumberScheduled");
+        row->ready = (uint64_t)hf_json_int(status, "numberReady");
+    }
     if (row->kind != HF_EV_BATCH_JOB)
         return;
     wanted = json_object_get(spec, "parallelism");
@@ -424,18 +431,20 @@ static void workload_add(struct hf_evidence *evidence, const struct hf_ev_worklo
     (void)hf_evidence_add_workload(evidence, row);
 }
 
-/* One Deployment, StatefulSet, Job or DeploymentConfig: finds its clusters and adds it to them. */
+/* Adds a workload to the clusters that it belongs to. */
 static enum hf_status workload_visit(void *arg, json_t *item)
 {
     struct observer *o = arg;
     const json_t *meta = json_object_get(item, "metadata");
-    const json_t *template = hf_kube_below(item, "spec", "template");
+    const json_t *template = hf_workload_template(item);
     const json_t *labels = hf_kube_below(template, "metadata", "labels");
     const json_t *containers = hf_kube_below(template, "spec", "containers");
     struct hf_ev_workload row = workload_row((enum hf_ev_workload_kind)o->kind->is, meta);
     struct owners owners = {.status = HF_OK};
 
     hf_observation_count(o->out);
+    if (hf_workload_is_revision(row.kind, item))
+        return HF_OK;
     row.component = component_of(labels, containers);
     row.owner_uid = hf_json_text(hf_kube_owner(meta), "uid");
     row.kept_for = hf_json_text(json_object_get(meta, "annotations"), "holdfast.io/keep");
@@ -719,29 +728,37 @@ static enum hf_status resource_visit(void *arg, json_t *item)
 /* --------------------------------------------------------------------------- the rounds */
 
 static enum hf_status kind_list(struct hf_kube_client *client, const struct kind *kind,
-                                const char *namespace_, struct hf_kube_list list,
+                                const char *namespace_, struct hf_kube_list *list,
                                 struct hf_error *err)
 {
     char path[PATH_SIZE];
 
     snprintf(path, sizeof path, "%s%s%s/%s", kind->group, namespace_ != NULL ? "/namespaces/" : "",
              hf_text_or(namespace_, ""), kind->resource);
-    list.path = path;
-    return kind->is_extra ? hf_flink_list_optional(client, kind->group, &list, err)
-                          : hf_kube_list(client, &list, err);
+    list->path = path;
+    const enum hf_status status = kind->is_extra
+                                      ? hf_flink_list_optional(client, kind->group, list, err)
+                                      : hf_kube_list(client, list, err);
+    list->path = NULL;
+    return status;
 }
 
-/* Lists one kind, and marks it as looked at, or failed, in the evidence of every cluster. A list
- * that starts again may add an owner twice, which does no harm. */
-static void owners_list(struct observer *o, const struct kind *kind)
+/* Lists one kind, and records the result in the evidence of every cluster. A list that starts again may add an owner
+ * twice, which does no harm. `optional` is the kind if a missing permission for it is only a warning, or NULL. */
+static void owners_list(struct observer *o, const struct kind *kind,
+                        const struct hf_workload_kind *optional)
 {
-    const struct hf_kube_list list = {.visit = kind->visit, .arg = o};
+    struct hf_kube_list list = {.visit = kind->visit, .arg = o};
     struct hf_error err = {0};
 
     o->kind = kind;
-    if (kind->domain == HF_EV_DOMAIN_PODS)
-        index_for_pods(o);
-    enum hf_status status = kind_list(o->client, kind, o->namespace_, list, &err);
+    const enum hf_status status = kind_list(o->client, kind, o->namespace_, &list, &err);
+    const bool is_forbidden = status == HF_FORBIDDEN && list.code == 403;
+    if (optional != NULL && (is_forbidden || (status == HF_INVALID && list.code == 0))) {
+        hf_unlisted_kinds_add(is_forbidden ? o->unlisted.forbidden : o->unlisted.not_in_files,
+                              optional);
+        return;
+    }
     for (size_t i = 0; i < o->out->count; i++) {
         if (status != HF_OK)
             hf_evidence_fail(o->out->clusters[i], kind->domain, kind->resource, "%s", err.text);
@@ -750,23 +767,43 @@ static void owners_list(struct observer *o, const struct kind *kind)
     }
 }
 
-/* Every kind that can own a cluster. During an upgrade by the operator the Deployment is gone for a
- * while, and only the FlinkDeployment shows the owner. Pods come last: they are found through the
- * workloads before them. */
-static const struct kind kinds[] = {
+static const struct kind resources[] = {
     {"/apis/flink.apache.org/v1beta1", "flinkdeployments", true, HF_EV_DOMAIN_RESOURCES,
      resource_visit, HF_EV_FLINK_DEPLOYMENT},
     {"/apis/flink.apache.org/v1beta1", "flinksessionjobs", true, HF_EV_DOMAIN_RESOURCES,
      resource_visit, HF_EV_FLINK_SESSION_JOB},
-    {"/apis/apps/v1", "deployments", false, HF_EV_DOMAIN_WORKLOADS, workload_visit,
-     HF_EV_DEPLOYMENT},
-    {"/apis/apps/v1", "statefulsets", false, HF_EV_DOMAIN_WORKLOADS, workload_visit,
-     HF_EV_STATEFUL_SET},
-    {"/apis/batch/v1", "jobs", false, HF_EV_DOMAIN_WORKLOADS, workload_visit, HF_EV_BATCH_JOB},
-    {"/apis/apps.openshift.io/v1", "deploymentconfigs", true, HF_EV_DOMAIN_WORKLOADS,
-     workload_visit, HF_EV_DEPLOYMENT_CONFIG},
-    {"/api/v1", "pods", false, HF_EV_DOMAIN_PODS, pod_visit, 0},
 };
+
+static struct kind kind_of(const struct hf_workload_kind *kind)
+{
+    return (struct kind){kind->group,
+                         kind->resource,
+                         kind->evidence == HF_EV_DEPLOYMENT_CONFIG,
+                         HF_EV_DOMAIN_WORKLOADS,
+                         workload_visit,
+                         kind->evidence};
+}
+
+/* During an upgrade by the operator, only the FlinkDeployment shows the owner. Pods are found through their workloads,
+ * so they come last. */
+static void owners_list_all(struct observer *o)
+{
+    static const struct kind pods = {"/api/v1", "pods", false, HF_EV_DOMAIN_PODS, pod_visit, 0};
+
+    for (size_t i = 0; i < HF_COUNT_OF(resources); i++)
+        owners_list(o, &resources[i], NULL);
+    for (size_t i = 0; i < HF_WORKLOAD_KIND_COUNT; i++) {
+        const struct hf_workload_kind *each = &hf_workload_kinds[i];
+        const struct kind kind = kind_of(each);
+        const bool is_optional = each->required != HF_REQUIRED_ALWAYS;
+        if (!is_optional || !HF_MUTANT(orphans_omit_optional_kinds))
+            owners_list(o, &kind, is_optional ? each : NULL);
+    }
+    index_for_pods(o);
+    owners_list(o, &pods, NULL);
+    if (o->out->skipped[0] == '\0')
+        hf_unlisted_kinds_text(&o->unlisted, o->out->skipped, sizeof o->out->skipped);
+}
 
 void hf_flink_kubernetes_owners(struct hf_kube_client *client, const char *namespace_,
                                 struct hf_observation *out)
@@ -792,8 +829,8 @@ void hf_flink_kubernetes_owners(struct hf_kube_client *client, const char *names
         if (name != out->clusters[i]->cluster.id)
             index_add(&o, BY_LAST_NAME, name, strlen(name), i);
     }
-    for (size_t i = 0; out->count > 0 && i < HF_COUNT_OF(kinds); i++)
-        owners_list(&o, &kinds[i]);
+    if (out->count > 0)
+        owners_list_all(&o);
     tell_other_roots(&o);
     tell_doubts(&o);
     hf_flink_settings_release(&o.settings);
@@ -810,13 +847,14 @@ static enum hf_status append_item(void *items, json_t *item)
 static bool fetch_workload(struct hf_kube_client *client, const struct hf_ev_workload *row,
                            json_t *items)
 {
-    const struct hf_kube_list list = {.name = row->name, .visit = append_item, .arg = items};
+    struct hf_kube_list list = {.name = row->name, .visit = append_item, .arg = items};
     const size_t count = json_array_size(items);
     struct hf_error ignored;
 
-    for (size_t i = 0; i < HF_COUNT_OF(kinds); i++) {
-        if (kinds[i].domain == HF_EV_DOMAIN_WORKLOADS && kinds[i].is == row->kind)
-            return kind_list(client, &kinds[i], row->namespace_, list, &ignored) == HF_OK ||
+    for (size_t i = 0; i < HF_WORKLOAD_KIND_COUNT; i++) {
+        const struct kind kind = kind_of(&hf_workload_kinds[i]);
+        if (kind.is == row->kind)
+            return kind_list(client, &kind, row->namespace_, &list, &ignored) == HF_OK ||
                    json_array_size(items) > count;
     }
     return true;
@@ -830,7 +868,9 @@ json_t *hf_flink_kubernetes_workloads(struct hf_kube_client *client,
 
     for (size_t i = 0; is_read && i < evidence->count_workload; i++) {
         const struct hf_ev_workload *row = &evidence->rows_workload[i];
-        if (row->component != HF_EV_TASK_MANAGER && row->unread[0] == '\0')
+        const bool is_chore = row->component != HF_EV_JOB_MANAGER &&
+                              (row->kind == HF_EV_CRON_JOB || row->kind == HF_EV_DAEMON_SET);
+        if (row->component != HF_EV_TASK_MANAGER && !is_chore && row->unread[0] == '\0')
             is_read = fetch_workload(client, row, items);
     }
     return is_read ? json_incref(items) : NULL;
@@ -847,14 +887,13 @@ bool hf_flink_kubernetes_may_have_owner(struct hf_kube_client *client, const cha
                                         const char *name)
 {
     bool is_found = false;
-    const struct hf_kube_list list = {
-        .name = name, .metadata_only = true, .visit = note_found, .arg = &is_found};
+    const struct kind kinds[] = {resources[0], kind_of(&hf_workload_kinds[0])};
     struct hf_error err;
 
     for (size_t i = 0; !is_found && hf_kube_is_name(name) && i < HF_COUNT_OF(kinds); i++) {
-        if ((strcmp(kinds[i].resource, "flinkdeployments") == 0 ||
-             strcmp(kinds[i].resource, "deployments") == 0) &&
-            kind_list(client, &kinds[i], namespace_, list, &err) != HF_OK)
+        struct hf_kube_list list = {
+            .name = name, .metadata_only = true, .visit = note_found, .arg = &is_found};
+        if (kind_list(client, &kinds[i], namespace_, &list, &err) != HF_OK)
             return true;
     }
     return is_found;

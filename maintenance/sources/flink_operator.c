@@ -55,8 +55,10 @@ struct listing {
     json_t *sessions;
     struct hf_flink_settings settings;
     enum hf_workload_roots workloads;
+    const struct hf_workload_kind *kind;
+    /* The kind in the Kubernetes scope that a failure counts against. */
     const char *resource;
-    const char *fallback;
+    const char *namespace_, *fallback;
     /* The workloads whose restore path is unknown, and the first of them. */
     size_t unknown_count;
     char unknown[NAME_SIZE];
@@ -311,7 +313,7 @@ static enum hf_status visit_workload(void *arg, json_t *item)
     snprintf(name, sizeof name, "%s/%s", hf_json_text(meta, "namespace"),
              hf_json_text(meta, "name"));
     l->root = (struct hf_root){.source = "kubernetes", .cluster = name};
-    if (!hf_flink_workload_paths(&l->settings, item, on_workload_path, l))
+    if (!hf_flink_workload_paths(&l->settings, l->kind, item, on_workload_path, l))
         note_unread_maps(l, meta);
     l->root = (struct hf_root){0};
     return HF_OK;
@@ -336,39 +338,84 @@ enum hf_status hf_flink_list_optional(struct hf_kube_client *client, const char 
     return is_absent ? HF_OK : status;
 }
 
-/* False: the permission is missing. */
-static bool list_replica_sets(struct hf_kube_client *client, struct listing *l,
-                              const char *namespace_)
+/* Returns the status of the list in `namespace_`, or if that is forbidden, in the fallback namespace. */
+static enum hf_status list_kind(struct listing *l, const char *group, const char *resource,
+                                struct hf_kube_list *list, bool *out_is_narrowed,
+                                struct hf_error *err)
 {
-    static const char group[] = "/apis/apps/v1";
+    const char *const namespaces[] = {l->namespace_, l->fallback};
+    enum hf_status status = HF_OK;
     char path[NAME_SIZE];
-    struct hf_kube_list list = {.path = path, .visit = visit_workload, .arg = l};
-    struct hf_error err = {0};
 
-    snprintf(path, sizeof path, "%s%s%s/replicasets", group,
-             namespace_ != NULL ? "/namespaces/" : "", hf_text_or(namespace_, ""));
-    const enum hf_status status = hf_flink_list_optional(client, group, &list, &err);
-    if (status == HF_FORBIDDEN && list.code == 403)
-        return false;
-    if (status == HF_INVALID && list.code == 0)
-        hf_roots_warn(l->roots, "replicasets (not in the files)");
-    else if (status != HF_OK)
-        hf_roots_fail(l->roots, status, "cannot list replicasets: %s", err.text);
-    return true;
+    for (size_t i = 0;
+         i == 0 || (i == 1 && l->fallback != NULL && status == HF_FORBIDDEN && list->code == 403);
+         i++) {
+        snprintf(path, sizeof path, "%s%s%s/%s", group, namespaces[i] != NULL ? "/namespaces/" : "",
+                 hf_text_or(namespaces[i], ""), resource);
+        *list = (struct hf_kube_list){.path = path, .visit = list->visit, .arg = l};
+        status = hf_flink_list_optional(l->settings.client, group, list, err);
+        *out_is_narrowed = i == 1 && status == HF_OK;
+    }
+    list->path = NULL;
+    return status;
 }
 
-/* The roles for version 0.8.0 do not cover ReplicaSets, so a missing permission stops no run, and is not recorded in
- * the scope. An unreadable ConfigMap counts against the Deployments. */
-static void add_replica_sets(struct hf_kube_client *client, struct listing *l,
-                             const char *namespace_)
+static void add_required(struct listing *l, const char *group, const char *resource,
+                         enum hf_status (*visit)(void *arg, json_t *item))
 {
+    struct hf_kube_list list = {.visit = visit};
+    struct hf_error err = {0};
+    bool is_narrowed;
+
+    l->resource = resource;
+    hf_kubernetes_scope_add(&l->roots->services.kubernetes, resource, l->namespace_);
+    const enum hf_status status = list_kind(l, group, resource, &list, &is_narrowed, &err);
+    if (is_narrowed)
+        narrow(l, "no permission");
+    else if (status == HF_FORBIDDEN && list.code == 403)
+        add_gap(l, resource, "no permission to list them");
+    else if (status == HF_INVALID && list.code == 0) /* saved files that may be incomplete */
+        hf_roots_not_checked(l->roots, "%s (not in the files)", resource);
+    else if (status != HF_OK)
+        hf_roots_fail(l->roots, status, "cannot list %s: %s", resource, err.text);
+}
+
+/* Such a kind is not recorded in the scope. An unreadable ConfigMap counts against the Deployments. */
+static void add_optional(struct listing *l, struct hf_unlisted_kinds *unlisted)
+{
+    struct hf_kube_list list = {.visit = visit_workload};
+    struct hf_error err = {0};
+    bool is_narrowed;
+
     l->resource = "deployments";
-    if (list_replica_sets(client, l, namespace_))
-        return;
-    if (l->fallback == NULL || !list_replica_sets(client, l, l->fallback))
-        hf_roots_warn(l->roots, "replicasets without a Deployment (no permission to list them)");
-    else if (!hf_kubernetes_scope_is_partial(&l->roots->services.kubernetes, l->resource))
-        hf_roots_warn(l->roots, "the replicasets of other namespaces (no permission)");
+    const enum hf_status status =
+        list_kind(l, l->kind->group, l->kind->resource, &list, &is_narrowed, &err);
+    if (is_narrowed && !hf_kubernetes_scope_is_partial(&l->roots->services.kubernetes, l->resource))
+        hf_unlisted_kinds_add(unlisted->narrowed, l->kind);
+    else if (status == HF_FORBIDDEN && list.code == 403)
+        hf_unlisted_kinds_add(unlisted->forbidden, l->kind);
+    else if (status == HF_INVALID && list.code == 0)
+        hf_unlisted_kinds_add(unlisted->not_in_files, l->kind);
+    else if (status != HF_OK)
+        hf_roots_fail(l->roots, status, "cannot list %s: %s", l->kind->resource, err.text);
+}
+
+static void add_workloads(struct listing *l)
+{
+    static const struct hf_workload_kind pods = {"Pod", "/api/v1", "pods", HF_EV_WORKLOAD_OTHER,
+                                                 HF_REQUIRED_ALWAYS};
+    struct hf_unlisted_kinds unlisted = {0};
+    char text[HF_ERROR_TEXT_MAX];
+
+    for (size_t i = 0; i <= HF_WORKLOAD_KIND_COUNT; i++) {
+        l->kind = i < HF_WORKLOAD_KIND_COUNT ? &hf_workload_kinds[i] : &pods;
+        if (l->kind->required != HF_REQUIRED_NEVER)
+            add_required(l, l->kind->group, l->kind->resource, visit_workload);
+        else if (!HF_MUTANT(sources_omit_optional_kinds))
+            add_optional(l, &unlisted);
+    }
+    hf_unlisted_kinds_text(&unlisted, text, sizeof text);
+    hf_roots_warn(l->roots, text);
 }
 
 /* One such workload must not stop the cleanups of all teams, because it can exist for ever. */
@@ -392,53 +439,19 @@ void hf_flink_operator_add_roots(struct hf_kube_client *client, const char *name
                                  const char *fallback, enum hf_workload_roots workloads,
                                  struct hf_roots *roots)
 {
-    static const struct {
-        const char *group;
-        const char *resource;
-        enum hf_status (*visit)(void *arg, json_t *item);
-    } kinds[] = {{api, "flinkdeployments", visit_job},
-                 {api, "flinksessionjobs", visit_job},
-                 {api, "flinkstatesnapshots", visit_snapshot},
-                 {"/apis/apps/v1", "deployments", visit_workload},
-                 {"/apis/apps/v1", "statefulsets", visit_workload},
-                 {"/apis/batch/v1", "jobs", visit_workload},
-                 {"/apis/batch/v1", "cronjobs", visit_workload},
-                 {"/apis/apps.openshift.io/v1", "deploymentconfigs", visit_workload},
-                 {"/api/v1", "pods", visit_workload}};
     json_auto_t *sessions = json_object();
     struct listing l = {.roots = roots,
                         .sessions = sessions,
                         .settings.client = client,
                         .workloads = workloads,
+                        .namespace_ = namespace_,
                         .fallback = fallback};
-    const bool with_workloads = workloads != HF_WORKLOAD_ROOTS_NONE;
 
-    for (size_t i = 0; i < HF_COUNT_OF(kinds) && (with_workloads || kinds[i].group == api); i++) {
-        const char *group = kinds[i].group;
-        char path[NAME_SIZE];
-        struct hf_kube_list list = {.path = path, .visit = kinds[i].visit, .arg = &l};
-        struct hf_error err = {0};
-        l.resource = kinds[i].resource;
-        hf_kubernetes_scope_add(&roots->services.kubernetes, l.resource, namespace_);
-        snprintf(path, sizeof path, "%s%s%s/%s", group, namespace_ != NULL ? "/namespaces/" : "",
-                 hf_text_or(namespace_, ""), kinds[i].resource);
-        enum hf_status status = hf_flink_list_optional(client, group, &list, &err);
-        if (status == HF_FORBIDDEN && list.code == 403 && fallback != NULL) {
-            snprintf(path, sizeof path, "%s/namespaces/%s/%s", group, fallback, kinds[i].resource);
-            list = (struct hf_kube_list){.path = path, .visit = kinds[i].visit, .arg = &l};
-            status = hf_flink_list_optional(client, group, &list, &err);
-            if (status == HF_OK)
-                narrow(&l, "no permission");
-        }
-        if (status == HF_FORBIDDEN && list.code == 403)
-            add_gap(&l, kinds[i].resource, "no permission to list them");
-        else if (status == HF_INVALID && list.code == 0) /* saved files that may be incomplete */
-            hf_roots_not_checked(roots, "%s (not in the files)", kinds[i].resource);
-        else if (status != HF_OK)
-            hf_roots_fail(roots, status, "cannot list %s: %s", kinds[i].resource, err.text);
-    }
-    if (with_workloads && !HF_MUTANT(sources_omit_replica_sets))
-        add_replica_sets(client, &l, namespace_);
+    add_required(&l, api, "flinkdeployments", visit_job);
+    add_required(&l, api, "flinksessionjobs", visit_job);
+    add_required(&l, api, "flinkstatesnapshots", visit_snapshot);
+    if (workloads != HF_WORKLOAD_ROOTS_NONE)
+        add_workloads(&l);
     warn_of_unknown_paths(&l);
     hf_flink_settings_release(&l.settings);
 }

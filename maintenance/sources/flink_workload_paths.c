@@ -29,17 +29,8 @@ static bool may_start_flink(const json_t *value)
     return false;
 }
 
-/* A pod is its own template. */
-static const json_t *template_of(const json_t *workload)
-{
-    const json_t *job = hf_kube_below(workload, "spec", "jobTemplate");
-    const json_t *template = hf_kube_below(job != NULL ? job : workload, "spec", "template");
-
-    return template != NULL ? template : workload;
-}
-
 /* A resource that repeats an owner which is read too, or that has succeeded and does not start again. */
-static bool is_redundant(const json_t *workload)
+static bool is_redundant(const struct hf_workload_kind *kind, const json_t *workload)
 {
     static const char *const owners[] = {"FlinkDeployment", "StatefulSet", "Job"};
     const json_t *meta = json_object_get(workload, "metadata");
@@ -50,8 +41,7 @@ static bool is_redundant(const json_t *workload)
         if (strcmp(owner, owners[i]) == 0)
             return true;
     }
-    /* A Deployment keeps earlier ReplicaSets as its history. Flink's own pods also have it as their owner. */
-    if (strcmp(owner, "Deployment") == 0 && template_of(workload) != workload)
+    if (hf_workload_is_revision(kind->evidence, workload))
         return true;
     /* Only a ReplicaSet that a Deployment has created has that label. */
     if (strcmp(owner, "ReplicaSet") == 0 &&
@@ -66,6 +56,7 @@ static bool is_running(const json_t *workload)
     const json_t *status = json_object_get(workload, "status");
 
     return hf_json_int(status, "readyReplicas") > 0 || hf_json_int(status, "ready") > 0 ||
+           hf_json_int(status, "numberReady") > 0 ||
            strcmp(hf_json_text(status, "phase"), "Running") == 0;
 }
 
@@ -122,16 +113,17 @@ static bool visit_paths(struct hf_flink_settings *settings, const struct hf_flin
     return is_read && !s.has_failed;
 }
 
-bool hf_flink_workload_paths(struct hf_flink_settings *settings, const json_t *workload,
+bool hf_flink_workload_paths(struct hf_flink_settings *settings,
+                             const struct hf_workload_kind *kind, const json_t *workload,
                              hf_workload_path_visit visit, void *arg)
 {
     const json_t *meta = json_object_get(workload, "metadata");
-    const json_t *template = template_of(workload);
+    const json_t *template = hf_workload_template(workload);
     const struct hf_flink_pod pod = {hf_json_text(meta, "namespace"),
                                      hf_kube_below(template, "metadata", "labels"),
                                      json_object_get(template, "spec")};
 
-    return is_redundant(workload) ||
+    return is_redundant(kind, workload) ||
            visit_paths(settings, &pod, false, is_running(workload), visit, arg);
 }
 

@@ -5,6 +5,7 @@
 #define HF_MAINTENANCE_SOURCES_FLINK_WORKLOAD_PATHS_H
 
 #include "maintenance/sources/flink_kubernetes_settings.h"
+#include "maintenance/sources/workload_kinds.h"
 
 struct hf_workload_path {
     /* NULL: the workload restores from a path that its settings do not show, and may not have submitted its job. */
@@ -22,8 +23,10 @@ typedef void (*hf_workload_path_visit)(void *arg, const struct hf_workload_path 
 
 /* Visits each of Flink's restore paths, and each path that ends in a name that Flink gives to a snapshot,
  * whichever option has it. False: a ConfigMap of the workload could not be read. */
-HF_MUST_USE bool hf_flink_workload_paths(struct hf_flink_settings *settings, const json_t *workload,
-                                         hf_workload_path_visit visit, void *arg);
+HF_MUST_USE bool hf_flink_workload_paths(struct hf_flink_settings *settings,
+                                         const struct hf_workload_kind *kind,
+                                         const json_t *workload, hf_workload_path_visit visit,
+                                         void *arg);
 /* The same for the pod templates, the job's arguments and the settings in a resource of the operator, as with Beam or an SQL runner. */
 HF_MUST_USE bool hf_flink_resource_paths(struct hf_flink_settings *settings, const json_t *resource,
                                          hf_workload_path_visit visit, void *arg);

@@ -116,6 +116,8 @@ enum hf_status hf_observation_take(struct hf_observation *o, struct hf_observati
     }
     o->requests += from->requests;
     o->items += from->items;
+    if (o->skipped[0] == '\0')
+        memcpy(o->skipped, from->skipped, sizeof o->skipped);
     hf_observation_release(from);
     return HF_OK;
 }

@@ -7,6 +7,7 @@
 #include "maintenance/sources/flink_conf.h"
 #include "maintenance/sources/flink_kubernetes.h"
 #include "maintenance/sources/flink_kubernetes_settings.h"
+#include "maintenance/sources/workload_kinds.h"
 
 #include <string.h>
 
@@ -64,7 +65,7 @@ static void add_file(struct values *v, const char *name, const json_t *text, boo
 
 static void add_workload(struct values *v, struct hf_flink_settings *settings, const json_t *item)
 {
-    const json_t *template = hf_kube_below(item, "spec", "template");
+    const json_t *template = hf_workload_template(item);
     const struct hf_flink_pod pod = {hf_json_text(json_object_get(item, "metadata"), "namespace"),
                                      hf_kube_below(template, "metadata", "labels"),
                                      json_object_get(template, "spec")};

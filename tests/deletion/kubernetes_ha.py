@@ -163,7 +163,8 @@ class KubernetesHa(FlinkHaStore):
     def add_workload(self, plural: str, name: str, container: Resource, volumes: tuple[Resource, ...] = ()) -> None:
         """Written by hand, and scaled to zero."""
         pod = {"containers": [{"name": "main", "image": "flink", **container}], "volumes": volumes}
-        self.api.store(plural, {"metadata": {"name": name}, "spec": {"replicas": 0, "template": {"spec": pod}}})
+        spec = {"replicas": 0, "template": {"spec": pod}}
+        self.api.store(plural, {"metadata": {"name": name}, "spec": {"jobTemplate": {"spec": spec}} if plural == "cronjobs" else spec})
 
     def has_deployment(self, cluster: str) -> bool:
         return ("deployments", cluster) in self.api.resources

@@ -11,6 +11,12 @@ from tests.deletion.scenario import JOB_A, JOB_B, PluginJob
 from tests.deletion.test_renamed_paths import WithRenamedPaths
 
 UNKNOWN = "the restore path of the workload default/orders"
+KINDS = (("replicasets", None, True), ("replicasets", "Rollout", True), ("replicasets", "Deployment", False), ("daemonsets", None, True),
+         ("replicationcontrollers", None, True), ("replicationcontrollers", "DeploymentConfig", False), ("cronjobs", None, True))
+
+
+def owned_by(kind, name="orders"):
+    return [{"kind": kind, "name": name, "controller": True}] if kind else []
 
 
 class WorkloadPaths(WithRenamedPaths):
@@ -21,6 +27,11 @@ class WorkloadPaths(WithRenamedPaths):
     def workload(self, arguments, plural="deployments", **variables):
         self.kubernetes.add_workload(plural, "orders", {"args": arguments, "env": [{"name": name, "value": value} for name, value in variables.items()]})
         return self.kubernetes.api.resources[plural, "orders"]
+
+    def clean_orphan(self):
+        self.holdfast("orphans", "list", *self.kubernetes.options)
+        self.clock.advance(wall=DAY)
+        return self.holdfast("orphans", "clean", "default/blue", *self.kubernetes.options, "--yes")
 
     def sweep_after(self, seconds):
         self.storage.snapshot()
@@ -122,7 +133,7 @@ class WorkloadPaths(WithRenamedPaths):
         self.kubernetes.api.namespaced_only.add("replicasets")
         self.addCleanup(self.kubernetes.api.namespaced_only.clear)
         result = self.prepare("gc", "run", "--folder", self.storage.root, "--savepoints-older-than", "30d", "--holdfast", "--kubernetes", "--apply", "--yes")
-        self.assertIn("the replicasets of other namespaces", result.output)
+        self.assertIn("replicasets of other namespaces", result.output)
         self.assert_intact(used)
 
     def test_a_resource_keeps_the_snapshots_in_its_arguments_and_pod_templates(self):
@@ -196,12 +207,26 @@ class WorkloadPaths(WithRenamedPaths):
         self.kubernetes.add_workload("deployments", "orders", {}, [{"name": "conf", "configMap": {"name": "conf"}}])
         self.assert_kept(used, False, "")
 
-    def test_a_replica_set_counts_unless_a_deployment_owns_it(self):
-        for owner, is_kept in (None, True), ("Rollout", True), ("Deployment", False):
+    def test_each_kind_of_workload_counts_unless_it_is_a_revision(self):
+        for plural, owner, is_kept in KINDS:
             _, used, _ = self.renamed()
-            self.workload(["standalone-job", "-s", used], "replicasets")["metadata"].update(
-                labels={"pod-template-hash": "1"}, ownerReferences=[{"kind": owner, "name": "orders", "controller": True}] if owner else [])
-            self.assert_kept(used, is_kept, owner)
+            self.workload(["standalone-job", "-s", used], plural)["metadata"].update(labels={"pod-template-hash": "1"}, ownerReferences=owned_by(owner))
+            self.assert_kept(used, is_kept, (plural, owner))
+
+    def test_each_kind_of_workload_owns_its_cluster(self):
+        for plural, owner, is_kept in KINDS:
+            self.renamed()
+            self.start("kubernetes", self.cp2)
+            self.workload(["standalone-job", "-Dkubernetes.cluster-id=blue"], plural)["metadata"]["ownerReferences"] = owned_by(owner)
+            self.assertEqual(self.clean_orphan().code, 5 if is_kept else 0, self.explain(f"{plural}, {owner}"))
+
+    def test_a_chore_or_an_older_role_does_not_keep_an_orphan(self):
+        self.start("kubernetes", self.cp2)
+        self.workload(["holdfast", "prune", "s3://bucket/flink"], "cronjobs")
+        self.forbid("daemonsets")
+        self.forbid("replicasets")
+        result = self.clean_orphan()
+        self.check(result.code == 0 and "daemonsets, replicasets (no permission" in result.output, "no warning")
 
     def test_an_older_role_without_replica_sets_only_causes_a_warning(self):
         self.renamed()
@@ -209,7 +234,7 @@ class WorkloadPaths(WithRenamedPaths):
         self.forbid("replicasets")
         savepoint = self.savepoint("savepoint-cccccc-0123456789ab", days=40)
         result = self.expire()
-        self.check(result.code == 0 and "replicasets without a Deployment" in result.output, "no warning")
+        self.check(result.code == 0 and "not checked: replicasets" in result.output, "no warning")
         self.assert_deleted(savepoint + "/_metadata")
 
     def test_a_permanent_sweep_only_warns_without_the_permission_for_workloads(self):

@@ -105,6 +105,7 @@ ELECTION = {("coordination.k8s.io", "leases", ()): {"create"},
 LOOKING = {("", "configmaps", ()): {"get", "list"}, ("", "pods", ()): {"list"},
            ("apps", "deployments", ()): {"list", "watch"}, ("apps", "statefulsets", ()): {"list", "watch"},
            ("batch", "cronjobs", ()): {"list"}, ("flink.apache.org", "flinkstatesnapshots", ()): {"list"}, ("apps", "replicasets", ()): {"list"},
+           ("apps", "daemonsets", ()): {"list"}, ("", "replicationcontrollers", ()): {"list"},
            ("batch", "jobs", ()): {"list", "watch"}, ("apps.openshift.io", "deploymentconfigs", ()): {"list"},
            ("flink.apache.org", "flinkdeployments", ()): {"list", "watch"},
            ("flink.apache.org", "flinksessionjobs", ()): {"list", "watch"}}
@@ -1051,8 +1052,8 @@ class Looking(Running):
         self.assertEqual(self.pod.said("HTTP 403.*all-rights|all-rights.*HTTP 403"), [])
 
     def test_nothing_is_cleaned_without_any_right_to_look(self):
-        of_retention = "cronjobs", "replicasets", "flinkstatesnapshots"  # they name snapshots, and own no HA metadata
-        looks = sorted((key, verb) for key, verbs in LOOKING.items() for verb in verbs - {"watch"} if key[1] not in of_retention)
+        optional = "cronjobs", "daemonsets", "replicasets", "replicationcontrollers", "flinkstatesnapshots"  # earlier roles lack them
+        looks = sorted((key, verb) for key, verbs in LOOKING.items() for verb in verbs - {"watch"} if key[1] not in optional)
         for number, (key, verb) in enumerate(looks):
             left = None
             with self.subTest(key=key, verb=verb):

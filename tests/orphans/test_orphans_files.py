@@ -177,8 +177,7 @@ class Files(Base):
             found, = self.json("list", "--all")["clusters"]
             self.assertEqual(found["verdict"], REVIVED if missing == len(others) else "unknown")
             said = self.done("list").stderr
-            command = f"kubectl get {others[missing]['kind'].lower()}s -A -o yaml" if missing < len(others) else ""
-            self.assertIn(command, said)
+            self.assertRegex(said, rf"kubectl get \S*\b{others[missing]['kind'].lower()}s\b\S* -A -o yaml" if missing < len(others) else "not checked: cronjobs, ")
             self.assertEqual("--complete" in said, missing < len(others))
         single = self.scratch / "single.json"
         single.write_text("\n".join(map(json.dumps, self.maps())), "utf-8")
