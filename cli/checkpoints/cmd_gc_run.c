@@ -407,7 +407,8 @@ const struct hf_cli_command hf_command_checkpoints_delete = {
               {"unrelated",
                .help =
                    "confirm that the YARN application with this ID, or the unreadable checkpoints "
-                   "of this NAMESPACE/CLUSTER, do not use the checkpoint (repeatable)"},
+                   "or the unknown restore path of this NAMESPACE/CLUSTER, do not use the "
+                   "checkpoint (repeatable)"},
               {"ended",
                .help =
                    "confirm that the job has ended, so that its newest checkpoint can be deleted"},

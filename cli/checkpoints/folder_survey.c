@@ -166,13 +166,14 @@ void hf_cli_survey_check_order(const struct hf_survey *survey, const struct hf_s
 
 static void warn_of_waiting_job(const struct hf_survey *survey)
 {
-    const size_t awaited = hf_survey_count_awaited(survey);
+    const char *cause = "";
+    const size_t awaited = hf_survey_count_awaited(survey, &cause);
 
     if (awaited > 0)
         hf_cli_warn(
             "%zu job(s) or savepoint(s) are kept because %s. If that job does not use "
             "them, run `holdfast gc run --folder DIR` with your retention and --unclaimed",
-            awaited, survey->waiting.text);
+            awaited, cause);
 }
 
 int hf_cli_survey_end(const struct hf_survey *survey)

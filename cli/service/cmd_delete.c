@@ -392,34 +392,35 @@ const struct hf_cli_command hf_command_clusters_delete = {
     "unrelated",
     .has_ha_source = true,
     .repeats_from = true,
-    .rules = {HF_CLI_HA_SOURCE_RULES,
-              HF_CLI_YARN_RULE,
-              ENDED_RULE,
-              {"with-files",
-               .help = "also move the cluster's checkpoints, JARs and restore points to the trash"},
-              {"to-config", .needs = "with-files",
-               .help =
-                   "holdfastd configuration file for the mirror's storage (default: that of the "
-                   "checkpoints)"},
-              {"unclaimed", .needs = "with-files",
-               .help = "confirm that no job uses the files of a checkpoint or restore point that "
-                       "is gone, or that is kept for an unlisted or quarantined job"},
-              {"all-namespaces", .needs = "kubernetes kubeconfig context",
-               .help = "require the jobs and workloads of all Kubernetes namespaces to be checked"},
-              WITH_FILES("all-namespaces"),
-              WITH_FILES("mirror"),
-              WITH_FILES("flink-conf"),
-              WITH_FILES("storage"),
-              {"unrelated",
-               .help = "confirm that this YARN application uses neither the cluster ID nor "
-                       "its files, or that the unreadable checkpoints of this "
-                       "NAMESPACE/CLUSTER do not use the files (repeatable)"},
-              WITH_FILES("from"),
-              WITH_FILES("in"),
-              WITH_FILES("kubernetes"),
-              WITH_FILES("kubeconfig"),
-              WITH_FILES("context"),
-              WITH_FILES("zookeeper")},
+    .rules =
+        {HF_CLI_HA_SOURCE_RULES,
+         HF_CLI_YARN_RULE,
+         ENDED_RULE,
+         {"with-files",
+          .help = "also move the cluster's checkpoints, JARs and restore points to the trash"},
+         {"to-config", .needs = "with-files",
+          .help = "holdfastd configuration file for the mirror's storage (default: that of the "
+                  "checkpoints)"},
+         {"unclaimed", .needs = "with-files",
+          .help = "confirm that no job uses the files of a checkpoint or restore point that "
+                  "is gone, or that is kept for an unlisted or quarantined job"},
+         {"all-namespaces", .needs = "kubernetes kubeconfig context",
+          .help = "require the jobs and workloads of all Kubernetes namespaces to be checked"},
+         WITH_FILES("all-namespaces"),
+         WITH_FILES("mirror"),
+         WITH_FILES("flink-conf"),
+         WITH_FILES("storage"),
+         {"unrelated",
+          .help =
+              "confirm that this YARN application uses neither the cluster ID nor "
+              "its files, or that the unreadable checkpoints or the unknown restore path of this "
+              "NAMESPACE/CLUSTER do not use the files (repeatable)"},
+         WITH_FILES("from"),
+         WITH_FILES("in"),
+         WITH_FILES("kubernetes"),
+         WITH_FILES("kubeconfig"),
+         WITH_FILES("context"),
+         WITH_FILES("zookeeper")},
     .outputs = "wide json",
     .changes = true,
     .confirms = true,

@@ -374,12 +374,12 @@ static void log_claims(const struct hf_survey *survey)
 
 static void log_waiting_job(const struct hf_survey *survey)
 {
-    const size_t awaited = hf_survey_count_awaited(survey);
+    const char *cause = "";
+    const size_t awaited = hf_survey_count_awaited(survey, &cause);
 
     if (awaited > 0)
         hf_log_warn("retention.waiting_job", "directory=%s kept=%zu cause=%s",
-                    hf_log_quote(survey->uri).text, awaited,
-                    hf_log_quote(survey->waiting.text).text);
+                    hf_log_quote(survey->uri).text, awaited, hf_log_quote(cause).text);
 }
 
 static void log_omission(const struct survey_task *task)

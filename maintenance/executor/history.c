@@ -5,10 +5,12 @@
 #include "backends/common/json_buf.h"
 #include "base/memory.h"
 #include "base/mutant.h"
+#include "loop/clock.h"
 #include "maintenance/executor/batch.h"
 #include "maintenance/executor/missed_claims.h"
 #include "maintenance/executor/nested_directories.h"
 #include "maintenance/executor/purge_fallbacks.h"
+#include "maintenance/executor/removals.h"
 #include "maintenance/executor/retirement_note.h"
 #include "maintenance/executor/trash_directories.h"
 #include "maintenance/roots/locations.h"
@@ -663,7 +665,8 @@ struct purging {
     struct hf_recheck shared;
     bool is_shared_too_large;
     struct hf_retirement_check retirements;
-    /* Plans are purged concurrently, but only one at a time can use `shared` and `retirements`. */
+    struct hf_removals removals;
+    /* Plans are purged concurrently, but only one at a time can use the three members above. */
     struct hf_concurrent_lock checking;
     struct hf_error *err;
 };
@@ -674,23 +677,36 @@ struct need_check {
     /* Covers the directories of the plan. */
     struct hf_recheck own;
     bool has_waiting;
-    struct hf_stored_waiting waiting;
+    struct hf_stored_waiting waiting, unknown_start;
     /* The time of the oldest snapshot in the run, once `has_waiting` is set. */
     uint64_t oldest_ms;
     /* The first shared file whose checkpoint may be awaited in another run. Any other cause is reported before it. */
     struct hf_gc_held awaited;
 };
 
+static bool has_unknown_start(const struct hf_recheck *recheck, const char *path,
+                              struct hf_stored_waiting *out)
+{
+    char uri[HF_GC_FILES_PATH_MAX];
+
+    return recheck->stored != NULL &&
+           hf_stored_roots_unknown_start(
+               recheck->stored, hf_stored_uri(recheck->uri, path, uri) ? uri : recheck->uri, out);
+}
+
 /* A retention with --unclaimed, or of version 0.8.0, moves a snapshot to the trash although a job may be waiting to start from it.
  * Only the unlisted jobs from before that run count, so that leftovers cannot keep its trash for ever. A listed job counts for any run. */
 static const struct hf_stored_waiting *awaiting_job(struct need_check *c,
                                                     const struct hf_recheck *recheck,
-                                                    const struct hf_gc_plan_entry *entry)
+                                                    const struct hf_gc_plan_entry *entry,
+                                                    const char *path)
 {
     const struct hf_gc_history *run = &c->walk->run;
 
     if (!hf_gc_is_metadata(entry->path) || c->purging->purge->is_unclaimed)
         return NULL;
+    if (has_unknown_start(recheck, path, &c->unknown_start))
+        return &c->unknown_start;
     if (!c->has_waiting)
         c->waiting = hf_recheck_waiting(recheck, run->head.is_tree ? run->marks.changed_ms : 0);
     if (!c->has_waiting || entry->modified_ms < c->oldest_ms)
@@ -701,8 +717,8 @@ static const struct hf_stored_waiting *awaiting_job(struct need_check *c,
                : NULL;
 }
 
-static bool is_awaited(const struct hf_recheck *recheck, const char *path, uint64_t modified_ms,
-                       struct hf_stored_waiting *out)
+static bool is_awaited(struct purging *p, const struct hf_recheck *recheck, const char *path,
+                       uint64_t modified_ms, struct hf_stored_waiting *out)
 {
     static const char *const parts[] = {"/shared/", "/taskowned/", "/dstl/"};
     char directory[HF_GC_FILES_PATH_MAX];
@@ -716,7 +732,15 @@ static bool is_awaited(const struct hf_recheck *recheck, const char *path, uint6
         return false;
     snprintf(directory, sizeof directory, "%.*s", (int)(end - path), path);
     *out = hf_stored_roots_awaiting_undo(recheck->stored, hf_location_name(directory));
-    return out->submitted_ms != 0 && modified_ms <= out->submitted_ms;
+    if (out->submitted_ms != 0 && modified_ms <= out->submitted_ms)
+        return true;
+    if (!has_unknown_start(recheck, directory, out))
+        return false;
+    /* Such a workload can exist for ever, so it keeps only the files that a removed checkpoint may have used. */
+    (void)hf_removals_find(&p->removals, p->store->files, p->store, directory);
+    const uint64_t checkpoint_ms =
+        hf_removals_checkpoint_ms(&p->removals, p->store->files, directory);
+    return checkpoint_ms != 0 && modified_ms <= checkpoint_ms + HF_CLOCK_SKEW_MS;
 }
 
 static void hold(const struct need_check *c, const char *path, struct hf_gc_held *held)
@@ -729,7 +753,7 @@ static void explain_waiting(const struct hf_stored_waiting *waiting, struct hf_g
 {
     snprintf(
         held->why, sizeof held->why,
-        "%.300s, or run `holdfast gc purge` with --unclaimed if no such job uses this snapshot",
+        "%.400s, or run `holdfast gc purge` with --unclaimed if no such job uses this snapshot",
         waiting->text);
 }
 
@@ -743,10 +767,10 @@ static enum hf_status note_awaited(struct need_check *c, const struct hf_recheck
     struct hf_need need;
 
     if (c->awaited.count > 0 || c->purging->purge->is_unclaimed ||
-        !is_awaited(recheck, path, entry->modified_ms, &waiting))
+        !is_awaited(c->purging, recheck, path, entry->modified_ms, &waiting))
         return HF_OK;
     enum hf_status status = hf_recheck_file(&c->own, path, &need, c->walk->err);
-    if (status != HF_OK || !is_awaited(&c->own, path, entry->modified_ms, &waiting) ||
+    if (status != HF_OK || !is_awaited(c->purging, &c->own, path, entry->modified_ms, &waiting) ||
         exists(c->walk, path, &found, &status) || !exists(c->walk, trash, &found, &status))
         return status;
     c->awaited.count = 1;
@@ -782,8 +806,9 @@ static enum hf_status check_not_needed(void *arg, const struct hf_gc_plan_entry 
     if (status == HF_OK && need.root != NULL && need.root->ended_ms != 0)
         status = hf_recheck_file(&c->own, path, &need, c->walk->err);
     struct hf_recheck *recheck = is_shared && !p->is_shared_too_large ? &p->shared : &c->own;
-    const struct hf_stored_waiting *waiting =
-        status == HF_OK && need.kind == HF_NOT_NEEDED ? awaiting_job(c, recheck, entry) : NULL;
+    const struct hf_stored_waiting *waiting = status == HF_OK && need.kind == HF_NOT_NEEDED
+                                                  ? awaiting_job(c, recheck, entry, path)
+                                                  : NULL;
     if (status == HF_OK && need.root == NULL)
         status = hf_purge_check_fallbacks(p->purge, c->walk->run.id, path, recorded, c->walk->err);
     if (status == HF_OK)
@@ -1051,6 +1076,7 @@ enum hf_status hf_gc_history_purge(struct hf_gc_store *store, struct hf_gc_purge
              store->home);
     enum hf_status status = hf_gc_plan_each(store, until_ms, purge_one, &purging, err);
     hf_recheck_release(&purging.shared);
+    hf_removals_release(&purging.removals);
     hf_retirement_check_release(&purging.retirements);
     if (status == HF_OK && purge->id == NULL && purge->suffix == NULL)
         status = purge_replaced(&purging, until_ms);

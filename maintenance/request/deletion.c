@@ -233,7 +233,7 @@ enum hf_status hf_deletion_prepare(const struct hf_deletion_request *request,
         const struct hf_stored_waiting waiting =
             hf_stored_roots_waiting(evidence->stored, UINT64_MAX);
         hf_stored_note_lapse(&waiting, written_ms, request->not_checked);
-        status = hf_stored_roots_check_snapshot(evidence->stored, written_ms, err);
+        status = hf_stored_roots_check_snapshot(evidence->stored, target->uri, written_ms, err);
     }
     return status == HF_OK ? hf_gc_target_ready(target, err) : status;
 }

@@ -2,6 +2,7 @@
 
 #include "base/memory.h"
 #include "base/mutant.h"
+#include "base/text.h"
 #include "gc/formats/submission_record.h"
 #include "gc/sweep/job_results.h"
 #include "maintenance/executor/plan_file.h"
@@ -44,8 +45,10 @@ static void expire_by_age(const struct hf_survey *survey, struct hf_survey_direc
         directory->note =
             "it may be the restore path of a job that the metadata store lacks after an outage or "
             "a restore, so the age counts from the daemon's next start";
-    else if (hf_survey_may_be_awaited(survey, directory))
-        directory->note = "a job has no known restore path, and may be waiting to start from it";
+    else if (hf_survey_awaited_by(survey, directory) != NULL)
+        directory->note =
+            hf_text_or(directory->unknown_start,
+                       "a job has no known restore path, and may be waiting to start from it");
     else
         directory->is_expired = true;
     directory->is_postponed = !directory->is_expired;

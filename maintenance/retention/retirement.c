@@ -754,14 +754,18 @@ static enum hf_status check_snapshots(const struct hf_survey *survey,
     const uint64_t until_ms = hf_store_gaps_age_start(&survey->services.gaps,
                                                       survey->lost_submission_ms, survey->now_ms) +
                               HF_STORED_LOST_JOB_MS;
+    struct hf_stored_waiting waiting = survey->waiting;
     enum hf_status status = HF_OK;
 
+    if (d->unknown_start != NULL) {
+        waiting.submitted_ms = UINT64_MAX;
+        hf_text_copy(waiting.text, sizeof waiting.text, d->unknown_start);
+    }
     for (size_t i = 0; status == HF_OK && i < d->checkpoint_count; i++) {
         const uint64_t written_ms = d->checkpoints[i].written_ms;
         const bool is_kept = survey->lost_submission_ms != 0 &&
                              written_ms <= survey->lost_submission_ms && survey->now_ms < until_ms;
-        status =
-            hf_stored_check_snapshot(written_ms, is_kept ? until_ms : 0, &survey->waiting, err);
+        status = hf_stored_check_snapshot(written_ms, is_kept ? until_ms : 0, &waiting, err);
     }
     return status;
 }
@@ -856,7 +860,7 @@ static enum hf_status take_survey(struct surveying *s, const struct hf_survey *s
             hf_file_set_keep(t.set, HF_CONFLICT, "%s", hf_json_text(r->jobs, t.set->job));
         else
             (void)!hf_survey_each_file(t.directory, take_file, &t);
-        has_files |= t.set->count > 0;
+        has_files |= t.set->count > 0 || t.directory->unknown_start != NULL;
     }
     if (!has_files && survey->extent.yarn.status == HF_OK && survey->waiting.submitted_ms == 0)
         return HF_OK;

@@ -226,7 +226,8 @@ static json_t *last_file_of(const struct hf_stored_roots *stored, const struct h
 
 void hf_stored_ha_explain(struct hf_stored_roots *stored, const struct hf_root *root)
 {
-    if (root->kind == HF_ROOT_BORROWER || root->cluster[0] == '\0' || root->ended_ms != 0)
+    if (root->kind == HF_ROOT_BORROWER || root->cluster[0] == '\0' || root->ended_ms != 0 ||
+        root->workload[0] != '\0')
         return;
     char writer[HF_HA_NAME_SIZE];
     explain(stored, "cluster", root->cluster, "");

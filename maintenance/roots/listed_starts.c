@@ -19,6 +19,12 @@ struct hf_listed_starts {
     char cleaned[HF_GC_FILES_PATH_MAX];
     /* NULL until they are asked for. The second is {name of a job's directory: {restore path in it: [index of a root]}}. */
     json_t *found, *by_directory;
+    /* The roots with `workload` whose job has no checkpoint. Those without a directory come first. */
+    struct unknown_start {
+        const struct hf_root *root;
+        struct hf_location directory;
+    } * unknown;
+    size_t unknown_count;
 };
 
 struct hf_listed_starts *hf_listed_starts_new(struct hf_files_by_uri *storages,
@@ -31,22 +37,29 @@ struct hf_listed_starts *hf_listed_starts_new(struct hf_files_by_uri *storages,
     return s;
 }
 
-void hf_listed_starts_free(struct hf_listed_starts *s)
-{
-    if (s == NULL)
-        return;
-    hf_roots_release(&s->roots);
-    json_decref(s->found);
-    json_decref(s->by_directory);
-    hf_free(s);
-}
-
-void hf_listed_starts_take(struct hf_listed_starts *s, const struct hf_roots *roots)
+static void forget_roots(struct hf_listed_starts *s)
 {
     hf_roots_release(&s->roots);
     json_decref(s->found);
     json_decref(s->by_directory);
     s->found = s->by_directory = NULL;
+    while (s->unknown_count > 0)
+        hf_location_release(&s->unknown[--s->unknown_count].directory);
+    hf_free(s->unknown);
+    s->unknown = NULL;
+}
+
+void hf_listed_starts_free(struct hf_listed_starts *s)
+{
+    if (s == NULL)
+        return;
+    forget_roots(s);
+    hf_free(s);
+}
+
+void hf_listed_starts_take(struct hf_listed_starts *s, const struct hf_roots *roots)
+{
+    forget_roots(s);
     for (const struct hf_root *root = roots->at; root < roots->at + roots->count; root++) {
         if (root->kind != HF_ROOT_BORROWER && root->cluster[0] != '\0')
             hf_roots_add(&s->roots, root);
@@ -79,7 +92,8 @@ static bool snapshot_of(struct hf_root_reader *r, const struct hf_root *root,
 
 static bool has_snapshot(const struct hf_root *root)
 {
-    return root->kind == HF_ROOT_CHECKPOINT || root->kind == HF_ROOT_HANDLE;
+    return (root->kind == HF_ROOT_CHECKPOINT || root->kind == HF_ROOT_HANDLE) &&
+           root->workload[0] == '\0';
 }
 
 /* The daemon reports no restore path once Flink has listed that snapshot as a checkpoint. */
@@ -237,6 +251,63 @@ const json_t *hf_listed_starts_find(struct hf_listed_starts *s)
     }
     reading_end(&reading);
     return s->found;
+}
+
+/* ---------------------------------------------------------------------------- unknown restore paths */
+
+/* False: no memory. */
+static bool find_unknown(struct hf_listed_starts *s)
+{
+    struct reading reading = reading_begin(s);
+
+    s->unknown = reading.reader.index != NULL && s->roots.incomplete.status == HF_OK
+                     ? hf_calloc(s->roots.count + 1, sizeof *s->unknown)
+                     : NULL;
+    for (size_t i = 0; s->unknown != NULL && i < 2 * s->roots.count; i++) {
+        const struct hf_root *root = &s->roots.at[i % s->roots.count];
+        if (root->workload[0] == '\0' || (root->lender[0] != '\0') != (i >= s->roots.count) ||
+            root->is_unrelated || has_later_state(s, &reading.reader, root, ""))
+            continue;
+        struct unknown_start *start = &s->unknown[s->unknown_count++];
+        start->root = root;
+        /* Without a location, the root covers every directory. */
+        if (root->lender[0] != '\0')
+            (void)hf_location_init(&start->directory, root->lender);
+    }
+    reading_end(&reading);
+    return s->unknown != NULL;
+}
+
+/* A local directory that this host lacks, or has only on its root file system, can be a mount of any other. */
+static bool may_be_renamed(const struct hf_location *directory, const char *path)
+{
+    return directory->spelled[0] == '/' && path != NULL &&
+           (!directory->is_visible ||
+            (is_on_root_file_system(directory->resolved) && !is_on_root_file_system(path)));
+}
+
+struct hf_unknown_start hf_listed_starts_unknown(struct hf_listed_starts *s, const char *uri)
+{
+    static const struct hf_root unread = {
+        .cluster = "", .lender = "", .workload = "a workload that was not read for lack of memory"};
+    struct hf_unknown_start found = {0};
+
+    if (s->unknown == NULL && !find_unknown(s))
+        return (struct hf_unknown_start){.root = &unread};
+    for (size_t i = 0;
+         found.root == NULL && i < s->unknown_count && !HF_MUTANT(unknown_starts_keep_nothing);
+         i++) {
+        const struct hf_location *directory = &s->unknown[i].directory;
+        const bool is_below =
+            directory->spelled == NULL || hf_location_may_be_below(uri, directory);
+        found.is_renamed = !is_below && may_be_renamed(directory, hf_uri_local_path(uri));
+        if (is_below || found.is_renamed)
+            found.root = s->unknown[i].root;
+    }
+    while (found.other_count + 1 < s->unknown_count &&
+           s->unknown[found.other_count + 1].root->lender[0] == '\0')
+        found.other_count++;
+    return found;
 }
 
 /* ---------------------------------------------------------------------------- missing checkpoints */

@@ -1,5 +1,5 @@
 /* maintenance/roots/listed_starts.h: the jobs that a source lists, and whose restore path does not show here which snapshot
- * it is (ha_pointers.h), or is missing. Their roots protect nothing then. Private to this directory. */
+ * it is (ha_pointers.h), is unknown, or is missing. Their roots protect nothing then. Private to this directory. */
 #ifndef HF_MAINTENANCE_ROOTS_LISTED_STARTS_H
 #define HF_MAINTENANCE_ROOTS_LISTED_STARTS_H
 
@@ -20,6 +20,17 @@ void hf_listed_starts_cover(struct hf_listed_starts *starts, const char *uri);
 /* Returns a list of {cluster, job, path, ms} for the jobs without a checkpoint of their own. `ms` is no earlier than the
  * submission, or 0 if that time is unknown. The result is borrowed. Blocks. */
 const json_t *hf_listed_starts_find(struct hf_listed_starts *starts);
+
+struct hf_unknown_start {
+    /* A root with `workload`, which is borrowed. NULL: there is none. */
+    const struct hf_root *root;
+    /* It matches only because its directory may have another path on this host. */
+    bool is_renamed;
+    /* The other workloads that may start from any directory. */
+    size_t other_count;
+};
+/* Finds a workload without a checkpoint that may start from a snapshot in the directory `uri`. Blocks. */
+struct hf_unknown_start hf_listed_starts_unknown(struct hf_listed_starts *starts, const char *uri);
 
 /* The restore path of a job without a checkpoint of its own, if that is a missing checkpoint in a directory of this name.
  * NULL: there is none. The result is borrowed. Blocks. */

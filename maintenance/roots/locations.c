@@ -302,6 +302,40 @@ enum hf_location_match hf_location_compare(struct hf_files_by_uri *storages,
                : HF_LOCATION_PERHAPS;
 }
 
+static bool has_matching_ancestor(const char *spelled, const struct hf_location *outer)
+{
+    char path[HF_GC_FILES_PATH_MAX];
+    bool matches = false;
+
+    snprintf(path, sizeof path, "%s", spelled);
+    for (size_t size = SIZE_MAX; !matches && strlen(path) < size; hf_location_parent(path, path)) {
+        struct hf_location ancestor;
+        size = strlen(path);
+        /* The root of a storage has no name to compare. */
+        if (hf_location_name(path)[0] == '\0' || strchr(hf_uri_parse(path).path, '/') == NULL)
+            break;
+        matches = !hf_location_init(&ancestor, path) ||
+                  hf_location_compare(NULL, &ancestor, outer, NULL) != HF_LOCATION_DIFFERENT;
+        hf_location_release(&ancestor);
+    }
+    return matches;
+}
+
+bool hf_location_may_be_below(const char *uri, const struct hf_location *outer)
+{
+    struct hf_location inner;
+
+    if (!hf_location_init(&inner, uri))
+        return true;
+    const bool is_below = hf_path_is_below(inner.resolved, outer->resolved) ||
+                          ((hf_location_may_be_in(inner.spelled, outer) ||
+                            hf_location_may_be_in(inner.resolved, outer)) &&
+                           (has_matching_ancestor(inner.spelled, outer) ||
+                            has_matching_ancestor(inner.resolved, outer)));
+    hf_location_release(&inner);
+    return is_below;
+}
+
 bool hf_location_link_target(const char *path, char out[HF_GC_FILES_PATH_MAX])
 {
     char resolved[PATH_MAX];

@@ -50,6 +50,9 @@ bool hf_location_may_contain(const char *spelled, const struct hf_location *inne
 
 enum hf_location_match { HF_LOCATION_DIFFERENT, HF_LOCATION_PERHAPS, HF_LOCATION_SAME };
 
+/* Whether a directory may be `outer` or lie below it, by hf_location_compare. It makes no request to a remote storage. */
+bool hf_location_may_be_below(const char *uri, const struct hf_location *outer);
+
 /* Compares two directories. `witness` is the name of a file that was seen in `here` and is
  * expected in `other`, or NULL. If nothing else decides, its size and time are compared in both,
  * which tells a copy from a mount. */

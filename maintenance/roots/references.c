@@ -44,6 +44,8 @@ static enum hf_status read_item(struct hf_root_reader *r, struct item *item)
     uint64_t started_ms = 0;
 
     item->outcome = HF_ROOT_READ;
+    if (root->workload[0] != '\0')
+        return HF_OK;
     /* A pending discard needs its checkpoint object only to find the files to delete, so it does not keep a trash. */
     if (r->options->is_for_trash && is_pending_discard(root) && !HF_MUTANT(discard_blocks_purge))
         return HF_OK;

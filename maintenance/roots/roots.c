@@ -20,8 +20,8 @@ static const char *const states[] = {"active", "quarantined", "trash", "declared
 void hf_roots_add(struct hf_roots *roots, const struct hf_root *root)
 {
     struct hf_root copy = *root;
-    const char **texts[] = {&copy.uri,    &copy.source, &copy.cluster,    &copy.job,
-                            &copy.lender, &copy.object, &copy.application};
+    const char **texts[] = {&copy.uri,    &copy.source, &copy.cluster,     &copy.job,
+                            &copy.lender, &copy.object, &copy.application, &copy.workload};
     size_t size = 0;
 
     hf_background_yield();
@@ -51,14 +51,24 @@ bool hf_root_is_of_resource(const struct hf_root *root)
     return root->kind == HF_ROOT_CHECKPOINT && strcmp(root->source, "kubernetes") == 0;
 }
 
-/* A resource does not show under which namespace its cluster is registered, but a random job ID is unique. */
+static const char *last_name(const char *cluster)
+{
+    const char *slash = strrchr(cluster, '/');
+
+    return slash != NULL ? slash + 1 : cluster;
+}
+
+/* A resource does not show under which namespace its cluster is registered, but a random job ID is unique. The cluster
+ * ID alone counts only for a running workload, because a stopped one can be the standby of another namespace. */
 bool hf_root_shares_job(const struct hf_root *root, const struct hf_root *other)
 {
     const bool is_resource = hf_root_is_of_resource(root);
     const bool has_job = strcmp(other->job, root->job) == 0;
 
     return (is_resource && has_job && !hf_job_id_is_fixed(root->job)) ||
-           (strcmp(other->cluster, root->cluster) == 0 &&
+           ((strcmp(other->cluster, root->cluster) == 0 ||
+             (root->is_running &&
+              strcmp(last_name(other->cluster), last_name(root->cluster)) == 0)) &&
             (has_job || (is_resource && root->job[0] == '\0')));
 }
 
@@ -75,11 +85,9 @@ void hf_root_note_superseded(struct hf_root *root, const struct hf_roots *all)
 
 const char *hf_root_application(const struct hf_root *root)
 {
-    const char *slash = strrchr(root->cluster, '/');
-
     if (root->application[0] != '\0' || !hf_yarn_is_cluster(root->cluster))
         return root->application;
-    return slash != NULL ? slash + 1 : root->cluster;
+    return last_name(root->cluster);
 }
 
 void hf_roots_add_retirement(struct hf_roots *roots, const char *run)

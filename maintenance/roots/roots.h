@@ -46,6 +46,9 @@ enum hf_root_state {
 /* The source of the roots in stored_roots.h. */
 #define HF_SOURCE_STORAGE "storage"
 
+/* States the restore path of a workload: snapshots or directories that contain them, separated by commas, or "none". */
+#define HF_RESTORE_PATH_ANNOTATION "holdfast.io/restore-path"
+
 /* In a struct hf_roots no text is NULL; "" means unknown or not applicable. */
 struct hf_root {
     enum hf_root_kind kind;
@@ -60,8 +63,13 @@ struct hf_root {
     /* The YARN application of the last leader of a cluster on the plugin. */
     const char *application;
     /* With HF_ROOT_BORROWER: the directory that the job was restored from. "": any directory of the
-     * job `job`. */
+     * job `job`. With `workload`: the directory that contains the restore path. "": any directory. */
     const char *lender;
+    /* Not "": this workload or resource, such as "Deployment flink/orders", has a restore path that Holdfast cannot
+     * read. The root has no `uri`, and only hf_listed_starts_unknown uses it. */
+    const char *workload;
+    /* With `workload`: it has a running pod. */
+    bool is_running;
     /* A file with Flink's serialized checkpoint (checkpoint_object.h). It is needed. With
      * HF_ROOT_CHECKPOINT, so is every file that it references. */
     const char *object;

@@ -82,8 +82,6 @@ struct hf_stored_roots {
     struct hf_store_ids stores;
 };
 
-/* The URI of a path on the storage of `storage_uri`, as hf_location_spell writes it. */
-bool hf_stored_uri(const char *storage_uri, const char *path, char out[HF_GC_FILES_PATH_MAX]);
 /* Prepares the index for additions. NULL: no memory. */
 struct hf_references *hf_stored_index(struct hf_stored_roots *stored);
 /* Opens and parses a checkpoint, unless it is known. HF_CORRUPT: Flink cannot read it either. */

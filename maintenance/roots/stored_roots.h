@@ -216,6 +216,10 @@ void hf_stored_note_lapse(const struct hf_stored_waiting *waiting, uint64_t writ
 /* Considers the listed jobs, and the other submissions up to `until_ms`. */
 struct hf_stored_waiting hf_stored_roots_waiting(const struct hf_stored_roots *stored,
                                                  uint64_t until_ms);
+/* Whether a workload with an unknown restore path may start from a snapshot in the directory `uri`, of any age. If so,
+ * it replaces *out. The rotation of a mirror does not ask, because a standby deployment would keep every restore point. */
+bool hf_stored_roots_unknown_start(const struct hf_stored_roots *stored, const char *uri,
+                                   struct hf_stored_waiting *out);
 /* A checkpoint in the trash keeps no shared file, but a listed job may need it after an undo. Returns such a job for the files of
  * the job's directory with this name: one with a renamed restore path, or one that starts from a missing checkpoint there. */
 struct hf_stored_waiting hf_stored_roots_awaiting_undo(const struct hf_stored_roots *stored,
@@ -228,9 +232,9 @@ uint64_t hf_stored_roots_kept_until(const struct hf_stored_roots *stored, uint64
 HF_MUST_USE enum hf_status hf_stored_check_snapshot(uint64_t written_ms, uint64_t kept_until_ms,
                                                     const struct hf_stored_waiting *waiting,
                                                     struct hf_error *err);
-/* The same, with the results of the two functions above. */
+/* The same for a snapshot in the directory `uri`, with the results of the functions above. */
 HF_MUST_USE enum hf_status hf_stored_roots_check_snapshot(const struct hf_stored_roots *stored,
-                                                          uint64_t written_ms,
+                                                          const char *uri, uint64_t written_ms,
                                                           struct hf_error *err);
 /* The ID of a store that was not read and has a submission record in that cluster. NULL: none. */
 const char *hf_stored_roots_other_store(const struct hf_stored_roots *stored, const char *cluster);
@@ -241,6 +245,9 @@ bool hf_stored_roots_has_other_stores(const struct hf_stored_roots *stored);
 /* Writes how to remove the unexplained HA files of a cluster, and returns `out`. */
 const char *hf_stored_roots_advice(const struct hf_stored_roots *stored, const char *cluster,
                                    char out[HF_ERROR_TEXT_MAX]);
+
+/* The URI of a path on the storage of `storage_uri`, as hf_location_spell writes it. */
+bool hf_stored_uri(const char *storage_uri, const char *path, char out[HF_GC_FILES_PATH_MAX]);
 
 struct hf_stored_extent {
     /* The URI of the widest directory that was searched; "": there was no search. */

@@ -228,6 +228,37 @@ struct hf_stored_waiting hf_stored_roots_waiting(const struct hf_stored_roots *s
     return latest;
 }
 
+bool hf_stored_roots_unknown_start(const struct hf_stored_roots *stored, const char *uri,
+                                   struct hf_stored_waiting *out)
+{
+    const struct hf_unknown_start start = hf_listed_starts_unknown(stored->listed, uri);
+    char others[40] = "";
+    char directory[120];
+
+    if (start.root == NULL)
+        return false;
+    out->submitted_ms = UINT64_MAX;
+    if (start.other_count > 0)
+        snprintf(others, sizeof others, " (like %zu more)", start.other_count);
+    hf_text_show(start.root->lender, directory, sizeof directory);
+    if (start.root->lender[0] == '\0')
+        snprintf(out->text, sizeof out->text,
+                 "%.150s%s may start from any snapshot, because a script or a Secret supplies its "
+                 "restore path. "
+                 "Annotate it with " HF_RESTORE_PATH_ANNOTATION
+                 "=DIRECTORY or =none, or add --unrelated %.140s",
+                 start.root->workload, others, start.root->cluster);
+    else
+        snprintf(out->text, sizeof out->text,
+                 "%.150s may start from a snapshot in %s, according to its "
+                 "annotation " HF_RESTORE_PATH_ANNOTATION "%s",
+                 start.root->workload, directory,
+                 start.is_renamed ? ". That directory may have another path on this host, so "
+                                    "annotate it with the path here"
+                                  : "");
+    return true;
+}
+
 struct hf_stored_waiting hf_stored_roots_awaiting_undo(const struct hf_stored_roots *stored,
                                                        const char *directory_name)
 {
@@ -290,16 +321,17 @@ enum hf_status hf_stored_check_snapshot(uint64_t written_ms, uint64_t kept_until
             hf_date_text(kept_until_ms, HF_DATE_RFC3339, until, sizeof until));
     if (waiting->submitted_ms != 0 && written_ms <= waiting->submitted_ms)
         return hf_error_set(err, HF_CONFLICT,
-                            "%.300s, or add --unclaimed if that job does not use this snapshot",
+                            "%.400s, or add --unclaimed if that job does not use this snapshot",
                             waiting->text);
     return HF_OK;
 }
 
-enum hf_status hf_stored_roots_check_snapshot(const struct hf_stored_roots *stored,
+enum hf_status hf_stored_roots_check_snapshot(const struct hf_stored_roots *stored, const char *uri,
                                               uint64_t written_ms, struct hf_error *err)
 {
-    const struct hf_stored_waiting waiting = hf_stored_roots_waiting(stored, UINT64_MAX);
+    struct hf_stored_waiting waiting = hf_stored_roots_waiting(stored, UINT64_MAX);
 
+    hf_stored_roots_unknown_start(stored, uri, &waiting);
     return hf_stored_check_snapshot(written_ms, hf_stored_roots_kept_until(stored, written_ms),
                                     &waiting, err);
 }

@@ -53,15 +53,14 @@ struct listing {
     struct hf_root root;
     /* "namespace/name" of each session cluster, with its spec. */
     json_t *sessions;
-    struct hf_flink_settings settings;
+    struct hf_workload_reader reader;
+    /* The current object, such as "Deployment flink/orders". */
+    char workload[NAME_SIZE];
     enum hf_workload_roots workloads;
     const struct hf_workload_kind *kind;
     /* The kind in the Kubernetes scope that a failure counts against. */
     const char *resource;
     const char *namespace_, *fallback;
-    /* The workloads whose restore path is unknown, and the first of them. */
-    size_t unknown_count;
-    char unknown[NAME_SIZE];
 };
 
 /* The operator also writes placeholders, such as KUBERNETES_OPERATOR_LAST_STATE, into these
@@ -227,27 +226,44 @@ static bool is_out_of_scope(const struct listing *l, const char *namespace_)
            hf_kubernetes_scope_is_partial(&l->roots->services.kubernetes, "configmaps");
 }
 
+static void add_unknown_path(const struct listing *l, const struct hf_workload_path *found)
+{
+    struct hf_root root = l->root;
+
+    root.kind = HF_ROOT_CHECKPOINT;
+    root.state = HF_ROOT_DECLARED;
+    root.workload = l->workload;
+    root.lender = found->directory;
+    root.is_running = found->is_running;
+    hf_roots_add(l->roots, &root);
+}
+
+static void name_workload(struct listing *l, const char *kind, const json_t *meta)
+{
+    snprintf(l->workload, sizeof l->workload, "%s %s/%s", kind, hf_json_text(meta, "namespace"),
+             hf_json_text(meta, "name"));
+}
+
 /* Only a link or a mount can give a restore point another name. */
 static void on_workload_path(void *arg, const struct hf_workload_path *found)
 {
     struct listing l = *(const struct listing *)arg;
     char cluster[NAME_SIZE];
 
-    if (found->path == NULL) {
-        struct listing *all = arg;
-        if (all->unknown_count++ == 0)
-            hf_text_copy(all->unknown, sizeof all->unknown, l.root.cluster);
-        return;
-    }
-    l.root.start = found->is_submitted ? HF_START_NEXT : HF_START_FIRST;
+    l.root.start = found->is_overridden  ? HF_START_NEVER
+                   : found->is_submitted ? HF_START_NEXT
+                                         : HF_START_FIRST;
     l.root.self_contained = found->is_mention;
     if (found->cluster_id != NULL) {
         snprintf(cluster, sizeof cluster, "%.*s/%s", (int)strcspn(l.root.cluster, "/"),
                  l.root.cluster, found->cluster_id);
         l.root.cluster = cluster;
     }
-    if (l.workloads != HF_WORKLOAD_ROOTS_IN_MIRRORS || hf_mirror_series_part(found->path) != NULL ||
-        (found->is_renamed && !hf_uri_is_remote(found->path)))
+    if (found->path == NULL)
+        add_unknown_path(&l, found);
+    else if (l.workloads != HF_WORKLOAD_ROOTS_IN_MIRRORS ||
+             hf_mirror_series_part(found->path) != NULL ||
+             (found->is_renamed && !hf_uri_is_remote(found->path)))
         add_restore_path(&l, found->path);
 }
 
@@ -279,8 +295,9 @@ static enum hf_status visit_job(void *arg, json_t *item)
     const size_t spec_end = l->roots->count;
     add_status(l, status);
     mark_start(l, spec, status, first, spec_end);
-    if (l->workloads != HF_WORKLOAD_ROOTS_NONE &&
-        !hf_flink_resource_paths(&l->settings, item, on_workload_path, l))
+    const char *kind = session[0] != '\0' ? "FlinkSessionJob" : "FlinkDeployment";
+    name_workload(l, kind, meta);
+    if (l->workloads != HF_WORKLOAD_ROOTS_NONE && !hf_flink_resource_paths(&l->reader, kind, item))
         note_unread_maps(l, meta);
     if (l->root.job[0] != '\0' && !has_ended(status))
         add_job(l, id, spec, session[0] != '\0' ? json_object_get(l->sessions, cluster) : spec,
@@ -313,7 +330,8 @@ static enum hf_status visit_workload(void *arg, json_t *item)
     snprintf(name, sizeof name, "%s/%s", hf_json_text(meta, "namespace"),
              hf_json_text(meta, "name"));
     l->root = (struct hf_root){.source = "kubernetes", .cluster = name};
-    if (!hf_flink_workload_paths(&l->settings, l->kind, item, on_workload_path, l))
+    name_workload(l, l->kind->name, meta);
+    if (!hf_flink_workload_paths(&l->reader, l->kind, item))
         note_unread_maps(l, meta);
     l->root = (struct hf_root){0};
     return HF_OK;
@@ -353,7 +371,7 @@ static enum hf_status list_kind(struct listing *l, const char *group, const char
         snprintf(path, sizeof path, "%s%s%s/%s", group, namespaces[i] != NULL ? "/namespaces/" : "",
                  hf_text_or(namespaces[i], ""), resource);
         *list = (struct hf_kube_list){.path = path, .visit = list->visit, .arg = l};
-        status = hf_flink_list_optional(l->settings.client, group, list, err);
+        status = hf_flink_list_optional(l->reader.settings.client, group, list, err);
         *out_is_narrowed = i == 1 && status == HF_OK;
     }
     list->path = NULL;
@@ -418,23 +436,6 @@ static void add_workloads(struct listing *l)
     hf_roots_warn(l->roots, text);
 }
 
-/* One such workload must not stop the cleanups of all teams, because it can exist for ever. */
-static void warn_of_unknown_paths(const struct listing *l)
-{
-    char others[48] = "";
-    char text[HF_ERROR_TEXT_MAX];
-
-    if (l->unknown_count > 1)
-        snprintf(others, sizeof others, " and of %zu other(s)", l->unknown_count - 1);
-    snprintf(
-        text, sizeof text,
-        "the restore path of the workload %.200s%s, which a script or a Secret supplies (pin that "
-        "checkpoint, or pass the savepoint with --also)",
-        l->unknown, others);
-    if (l->unknown_count > 0)
-        hf_roots_warn(l->roots, text);
-}
-
 void hf_flink_operator_add_roots(struct hf_kube_client *client, const char *namespace_,
                                  const char *fallback, enum hf_workload_roots workloads,
                                  struct hf_roots *roots)
@@ -442,7 +443,7 @@ void hf_flink_operator_add_roots(struct hf_kube_client *client, const char *name
     json_auto_t *sessions = json_object();
     struct listing l = {.roots = roots,
                         .sessions = sessions,
-                        .settings.client = client,
+                        .reader = {.settings.client = client, .visit = on_workload_path, .arg = &l},
                         .workloads = workloads,
                         .namespace_ = namespace_,
                         .fallback = fallback};
@@ -452,6 +453,5 @@ void hf_flink_operator_add_roots(struct hf_kube_client *client, const char *name
     add_required(&l, api, "flinkstatesnapshots", visit_snapshot);
     if (workloads != HF_WORKLOAD_ROOTS_NONE)
         add_workloads(&l);
-    warn_of_unknown_paths(&l);
-    hf_flink_settings_release(&l.settings);
+    hf_workload_reader_release(&l.reader);
 }

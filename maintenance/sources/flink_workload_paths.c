@@ -1,9 +1,15 @@
 #include "maintenance/sources/flink_workload_paths.h"
 
 #include "backends/kubernetes/kubernetes_json.h"
+#include "base/text.h"
+#include "maintenance/roots/roots.h"
 #include "maintenance/sources/restore_words.h"
 
+#include <stdio.h>
 #include <string.h>
+#include <strings.h>
+
+enum { KEY_SIZE = 640 };
 
 static bool may_start_flink(const json_t *value)
 {
@@ -72,59 +78,167 @@ static void take_arguments(struct hf_restore_words *s, const json_t *containers)
     }
 }
 
-/* `is_resource`: the operator starts the job, so the pod submits none, and the resource shows its cluster. */
-static bool visit_paths(struct hf_flink_settings *settings, const struct hf_flink_pod *pod,
-                        bool is_resource, bool has_started, hf_workload_path_visit visit, void *arg)
+/* TaskManagers often have the JobManager's environment and scripts. */
+static bool is_task_manager(const struct hf_flink_pod *pod)
+{
+    const json_t *containers = json_object_get(pod->spec, "containers");
+    const json_t *first = json_array_get(json_object_get(json_array_get(containers, 0), "args"), 0);
+
+    return strcmp(hf_json_text(pod->labels, "component"), "taskmanager") == 0 ||
+           (json_array_size(containers) == 1 &&
+            strcmp(hf_text_or(json_string_value(first), ""), "taskmanager") == 0);
+}
+
+/* A workload, a pod, or a resource of the operator. */
+struct object {
+    const char *kind;
+    const json_t *meta;
+    struct hf_flink_pod pod;
+    /* The operator starts the job, so the pod submits none, and the resource shows its cluster. */
+    bool is_resource;
+    bool is_running;
+    /* The values of HF_RESTORE_PATH_ANNOTATION on it and on its pod templates, or else on its owner. NULL: it has none. */
+    json_t *annotation;
+    /* It or its owner has reported an unknown path. */
+    bool has_unknown_path;
+};
+
+static const char *key_of(const char *kind, const json_t *meta, const char *name,
+                          char out[KEY_SIZE])
+{
+    snprintf(out, KEY_SIZE, "%s %s/%s", kind, hf_json_text(meta, "namespace"), name);
+    return out;
+}
+
+/* False: no memory. */
+static bool take_annotation(struct object *o, const json_t *annotated)
+{
+    const char *text = hf_json_text(hf_kube_below(annotated, "metadata", "annotations"),
+                                    HF_RESTORE_PATH_ANNOTATION);
+    json_auto_t *before = o->annotation;
+
+    o->annotation = text[strspn(text, ", \t\r\n")] == '\0'
+                        ? json_incref(before)
+                        : json_sprintf("%s,%s", hf_text_or(json_string_value(before), ""), text);
+    return o->annotation != NULL || text[strspn(text, ", \t\r\n")] == '\0';
+}
+
+static void inherit(const struct hf_workload_reader *r, struct object *o)
+{
+    const json_t *owner = hf_kube_owner(o->meta);
+    char key[KEY_SIZE];
+    json_t *noted = json_object_get(
+        r->owners, key_of(hf_json_text(owner, "kind"), o->meta, hf_json_text(owner, "name"), key));
+
+    o->has_unknown_path = json_is_true(noted);
+    if (o->annotation == NULL && json_is_string(noted))
+        o->annotation = json_incref(noted);
+}
+
+/* Records it for the objects that it owns, and takes its annotation. False: no memory. */
+static bool note_owner(struct hf_workload_reader *r, struct object *o)
+{
+    char key[KEY_SIZE];
+
+    if (o->annotation == NULL && !o->has_unknown_path)
+        return true;
+    if (r->owners == NULL)
+        r->owners = json_object();
+    return json_object_set_new(r->owners,
+                               key_of(o->kind, o->meta, hf_json_text(o->meta, "name"), key),
+                               o->annotation != NULL ? o->annotation : json_true()) == 0;
+}
+
+static void report(struct hf_workload_reader *r, const struct object *o,
+                   struct hf_workload_path found)
+{
+    struct hf_flink_ids ids = {0};
+
+    if (!o->is_resource && (found.path == NULL || found.is_renamed)) {
+        found.cluster_id = hf_text_or(
+            hf_json_text(json_object_get(o->meta, "annotations"), "holdfast.io/cluster-id"), NULL);
+        if (found.cluster_id == NULL && hf_flink_settings_read(&r->settings, &o->pod, &ids) &&
+            ids.is_known)
+            found.cluster_id = json_string_value(json_array_get(ids.ids, 0));
+    }
+    r->visit(r->arg, &found);
+    json_decref(ids.ids);
+}
+
+/* A relative path or a pattern shows no directory, so it counts as any. */
+static void report_annotation(struct hf_workload_reader *r, const struct object *o,
+                              struct hf_workload_path found)
+{
+    char path[HF_GC_FILES_PATH_MAX];
+    const char *text = json_string_value(o->annotation);
+
+    for (size_t size; *(text += strspn(text, ", \t\r\n")) != '\0'; text += size) {
+        size = strcspn(text, ",\r\n");
+        const enum hf_restore_text kind = hf_restore_words_classify(text, size, path);
+        found.path = kind == HF_RESTORE_SNAPSHOT ? path : NULL;
+        found.directory = kind == HF_RESTORE_DIRECTORY ? path : "";
+        if (strcasecmp(path, "none") != 0)
+            report(r, o, found);
+    }
+}
+
+static bool visit_paths(struct hf_workload_reader *r, struct object *o)
 {
     json_auto_t *paths = json_object();
     json_auto_t *variables = json_object();
     json_auto_t *files = json_object();
+    const struct hf_flink_pod *pod = &o->pod;
     struct hf_restore_words s = {.paths = paths,
                                  .variables = variables,
-                                 .has_no_wrapper = is_resource,
-                                 .lacks_flink = !is_resource && !may_start_flink(pod->spec)};
-    bool is_read = hf_flink_settings_visit(settings, pod, hf_restore_words_take, &s, files);
-    const char *path;
+                                 .has_no_wrapper = o->is_resource,
+                                 .lacks_flink = !o->is_resource && !may_start_flink(pod->spec)};
+    bool is_read = hf_flink_settings_visit(&r->settings, pod, hf_restore_words_take, &s, files);
     json_t *is_renamed;
 
     /* A script can read its variables from a later file. */
     if (is_read && s.has_unknown_variable && json_object_size(variables) > 0) {
         s.has_unknown_path = false;
-        is_read = hf_flink_settings_visit(settings, pod, hf_restore_words_take, &s, files);
+        is_read = hf_flink_settings_visit(&r->settings, pod, hf_restore_words_take, &s, files);
     }
-    const bool is_submitted = s.has_client && !is_resource;
-    if (s.has_unknown_path && (is_submitted || !has_started))
-        visit(arg, &(struct hf_workload_path){0});
+    struct hf_workload_path found = {.directory = "",
+                                     .is_submitted = s.has_client && !o->is_resource,
+                                     .is_running = o->is_running};
+    if (o->annotation != NULL) {
+        report_annotation(r, o, found);
+    } else if (s.has_unknown_path && !o->has_unknown_path && !is_task_manager(pod)) {
+        o->has_unknown_path = true;
+        report(r, o, found);
+    }
     take_arguments(&s, json_object_get(pod->spec, "initContainers"));
     take_arguments(&s, json_object_get(pod->spec, "containers"));
     hf_restore_words_take_files(&s, files);
-    json_object_foreach(paths, path, is_renamed)
+    found.is_mention = s.lacks_flink;
+    json_object_foreach(paths, found.path, is_renamed)
     {
-        struct hf_flink_ids ids = {0};
-        const bool has_id = !is_resource && json_is_true(is_renamed) &&
-                            hf_flink_settings_read(settings, pod, &ids) && ids.is_known &&
-                            json_array_size(ids.ids) > 0;
-        visit(arg,
-              &(struct hf_workload_path){
-                  path, json_is_true(is_renamed), is_submitted,
-                  has_id ? json_string_value(json_array_get(ids.ids, 0)) : NULL, s.lacks_flink});
-        json_decref(ids.ids);
+        found.is_renamed = json_is_true(is_renamed);
+        found.is_overridden = found.is_renamed && o->annotation != NULL;
+        report(r, o, found);
     }
     return is_read && !s.has_failed;
 }
 
-bool hf_flink_workload_paths(struct hf_flink_settings *settings,
-                             const struct hf_workload_kind *kind, const json_t *workload,
-                             hf_workload_path_visit visit, void *arg)
+bool hf_flink_workload_paths(struct hf_workload_reader *r, const struct hf_workload_kind *kind,
+                             const json_t *workload)
 {
     const json_t *meta = json_object_get(workload, "metadata");
     const json_t *template = hf_workload_template(workload);
-    const struct hf_flink_pod pod = {hf_json_text(meta, "namespace"),
-                                     hf_kube_below(template, "metadata", "labels"),
-                                     json_object_get(template, "spec")};
+    struct object o = {
+        .kind = kind->name,
+        .meta = meta,
+        .pod = {hf_json_text(meta, "namespace"), hf_kube_below(template, "metadata", "labels"),
+                json_object_get(template, "spec")},
+        .is_running = is_running(workload)};
+    bool is_read =
+        take_annotation(&o, workload) && (template == workload || take_annotation(&o, template));
 
-    return is_redundant(kind, workload) ||
-           visit_paths(settings, &pod, false, is_running(workload), visit, arg);
+    inherit(r, &o);
+    is_read &= is_redundant(kind, workload) || visit_paths(r, &o);
+    return note_owner(r, &o) && is_read;
 }
 
 /* One PodSpec with the lists of all templates, and a container with the job's arguments and settings. NULL: no memory. */
@@ -150,14 +264,28 @@ static json_t *pod_of_resource(const json_t *spec)
                : NULL;
 }
 
-bool hf_flink_resource_paths(struct hf_flink_settings *settings, const json_t *resource,
-                             hf_workload_path_visit visit, void *arg)
+bool hf_flink_resource_paths(struct hf_workload_reader *r, const char *kind, const json_t *resource)
 {
-    json_auto_t *spec = pod_of_resource(json_object_get(resource, "spec"));
-    const struct hf_flink_pod pod = {
-        hf_json_text(json_object_get(resource, "metadata"), "namespace"), NULL, spec};
+    const json_t *meta = json_object_get(resource, "metadata");
+    const json_t *spec = json_object_get(resource, "spec");
+    json_auto_t *pod = pod_of_resource(spec);
     const char *state = hf_json_text(hf_kube_below(resource, "status", "jobStatus"), "state");
+    struct object o = {.kind = kind,
+                       .meta = meta,
+                       .pod = {hf_json_text(meta, "namespace"), NULL, pod},
+                       .is_resource = true,
+                       .is_running = strcmp(state, "RUNNING") == 0};
+    const bool is_read = pod != NULL && take_annotation(&o, resource) &&
+                         take_annotation(&o, json_object_get(spec, "podTemplate")) &&
+                         take_annotation(&o, hf_kube_below(spec, "jobManager", "podTemplate")) &&
+                         visit_paths(r, &o);
 
-    return spec != NULL &&
-           visit_paths(settings, &pod, true, strcmp(state, "RUNNING") == 0, visit, arg);
+    return note_owner(r, &o) && is_read;
+}
+
+void hf_workload_reader_release(struct hf_workload_reader *r)
+{
+    hf_flink_settings_release(&r->settings);
+    json_decref(r->owners);
+    r->owners = NULL;
 }

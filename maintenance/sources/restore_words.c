@@ -219,6 +219,23 @@ static bool take_snapshot(struct hf_restore_words *s, const char *path)
     return true;
 }
 
+enum hf_restore_text hf_restore_words_classify(const char *text, size_t size,
+                                               char out[HF_GC_FILES_PATH_MAX])
+{
+    const size_t quotes = strspn(text, "\"'");
+    char word[HF_GC_FILES_PATH_MAX];
+
+    while (size > quotes && strchr("\"' \t", text[size - 1]) != NULL)
+        size--;
+    snprintf(word, sizeof word, "%.*s", (int)(size - quotes), text + quotes);
+    clean_path(word, out);
+    if (!is_absolute(out) || size >= sizeof word || strpbrk(word, "$`*?{[<;") != NULL ||
+        strstr(out, " /") != NULL || (out[0] != '/' && strcspn(out, " =") < strcspn(out, ":")) ||
+        strstr(strchr(out, '/'), ":/") != NULL)
+        return HF_RESTORE_OTHER;
+    return is_snapshot_name(strrchr(out, '/') + 1) ? HF_RESTORE_SNAPSHOT : HF_RESTORE_DIRECTORY;
+}
+
 /* The snapshots in a list, in markup, or at the start of a longer path such as "PATH/x". */
 static void take_embedded(struct hf_restore_words *s, const char *word)
 {

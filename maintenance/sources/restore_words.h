@@ -3,6 +3,8 @@
 #ifndef HF_MAINTENANCE_SOURCES_RESTORE_WORDS_H
 #define HF_MAINTENANCE_SOURCES_RESTORE_WORDS_H
 
+#include "gc/files.h"
+
 #include <jansson.h>
 #include <stdbool.h>
 
@@ -50,5 +52,11 @@ void hf_restore_words_take_arguments(struct hf_restore_words *s, const json_t *a
 void hf_restore_words_take_files(struct hf_restore_words *s, json_t *files);
 /* Whether the text can be a relative path. Placeholders and the values that templates write for "no path" cannot. */
 bool hf_restore_words_is_relative(const char *text);
+
+enum hf_restore_text { HF_RESTORE_SNAPSHOT, HF_RESTORE_DIRECTORY, HF_RESTORE_OTHER };
+/* For a path that a user has stated. Writes it without quotes, trailing blanks and slashes, and "/_metadata". Only an absolute
+ * path without variables or wildcards is a snapshot or a directory. */
+enum hf_restore_text hf_restore_words_classify(const char *text, size_t size,
+                                               char out[HF_GC_FILES_PATH_MAX]);
 
 #endif

@@ -282,15 +282,15 @@ static bool may_be_awaited(struct hf_storage_review *review, const struct hf_gc_
         return false;
     if (!review->knows_awaited) {
         review->knows_awaited = true;
-        const uint64_t submitted_ms =
-            hf_stored_roots_awaiting_undo(review->stored, hf_location_name(review->directories[0]))
-                .submitted_ms;
-        if (submitted_ms == 0)
+        struct hf_stored_waiting waiting =
+            hf_stored_roots_awaiting_undo(review->stored, hf_location_name(review->directories[0]));
+        hf_stored_roots_unknown_start(review->stored, review->job_uri, &waiting);
+        if (waiting.submitted_ms == 0)
             return false;
         (void)hf_removals_find(review->removals, review->files, review->store,
                                review->directories[0]);
         if (hf_removals_checkpoint_ms(review->removals, review->files, review->directories[0]) != 0)
-            review->awaited_ms = submitted_ms;
+            review->awaited_ms = waiting.submitted_ms;
     }
     return review->awaited_ms != 0 && entry->modified_ms <= review->awaited_ms;
 }

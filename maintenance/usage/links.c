@@ -134,6 +134,21 @@ const char *hf_survey_links_explain(struct hf_surveying *s, const char *cluster)
     return text;
 }
 
+static void find_waiting_jobs(struct hf_surveying *s, const struct hf_stored_roots *stored)
+{
+    char uri[HF_GC_FILES_PATH_MAX];
+    struct hf_stored_waiting waiting;
+
+    s->is.waiting = hf_stored_roots_waiting(stored, UINT64_MAX);
+    for (size_t i = 0; i < s->is.count; i++) {
+        struct hf_survey_directory *d = s->is.directories[i];
+        if (d->checkpoint_count > 0 &&
+            hf_stored_roots_unknown_start(stored, hf_survey_uri(&s->is, d, uri), &waiting))
+            d->unknown_start =
+                hf_text_or(hf_surveying_text(s, waiting.text), "a workload may start from it");
+    }
+}
+
 /* A job has not ended while HA files that no source explains reference it. */
 static enum hf_status keep_unexplained(struct hf_surveying *s, struct hf_error *err)
 {
@@ -153,7 +168,7 @@ static enum hf_status keep_unexplained(struct hf_surveying *s, struct hf_error *
         hf_surveying_skip(s, hf_stored_roots_unread(stored), true);
     s->is.lost_submission_ms = lost_submission_ms(s);
     if (!s->options->is_unclaimed)
-        s->is.waiting = hf_stored_roots_waiting(stored, UINT64_MAX);
+        find_waiting_jobs(s, stored);
     s->is.has_gap_files = hf_stored_roots_has_gap_files(stored);
     for (size_t i = 0; status == HF_OK && i < s->job_count; i++) {
         struct hf_survey_directory *d = &s->jobs[i]->is;

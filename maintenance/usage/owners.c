@@ -46,7 +46,7 @@ static enum hf_status group_roots(struct hf_surveying *s, struct hf_error *err)
     const struct hf_roots *given = s->options->roots;
 
     for (size_t i = 0; given != NULL && i < given->count; i++) {
-        if (!is_surveyed_borrower(s, &given->at[i]))
+        if (!is_surveyed_borrower(s, &given->at[i]) && given->at[i].workload[0] == '\0')
             hf_roots_add(&s->roots, &given->at[i]);
     }
     s->owners = hf_calloc(s->roots.count + 1, sizeof *s->owners);

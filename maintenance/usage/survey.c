@@ -191,23 +191,25 @@ enum hf_status hf_survey_find(const struct hf_survey_options *options, struct hf
     return survey_make(options, false, out, err);
 }
 
-bool hf_survey_may_be_awaited(const struct hf_survey *survey,
-                              const struct hf_survey_directory *directory)
+const char *hf_survey_awaited_by(const struct hf_survey *survey,
+                                 const struct hf_survey_directory *directory)
 {
     for (size_t i = 0; survey->waiting.submitted_ms != 0 && i < directory->checkpoint_count; i++) {
         if (directory->checkpoints[i].written_ms <= survey->waiting.submitted_ms)
-            return true;
+            return survey->waiting.text;
     }
-    return false;
+    return directory->unknown_start;
 }
 
-size_t hf_survey_count_awaited(const struct hf_survey *survey)
+size_t hf_survey_count_awaited(const struct hf_survey *survey, const char **out_cause)
 {
     size_t count = 0;
 
     for (size_t i = 0; i < survey->count; i++) {
         const struct hf_survey_directory *d = survey->directories[i];
-        count += d->is_postponed && hf_survey_may_be_awaited(survey, d);
+        const char *cause = d->is_postponed ? hf_survey_awaited_by(survey, d) : NULL;
+        if (cause != NULL && count++ == 0)
+            *out_cause = cause;
     }
     return count;
 }

@@ -137,6 +137,8 @@ struct hf_survey_directory {
     size_t checkpoint_count;
     /* By gc/newest.h. NULL: there is no checkpoint. */
     const struct hf_survey_checkpoint *newest;
+    /* The cause if a workload with an unknown restore path may start from it (hf_stored_roots_unknown_start), or NULL. */
+    const char *unknown_start;
     /* Set by the `expire` callback for a JOB in state ENDED, a SAVEPOINT or RESULTS. The files with
      * Flink's names then get HF_GC_EXPIRED, unless they are needed. The survey clears it if a job
      * writes to the directory or may have claimed a checkpoint there, or if any file of a savepoint
@@ -333,11 +335,11 @@ typedef enum hf_status (*hf_survey_visit)(void *arg, const struct hf_gc_entry *e
 HF_MUST_USE enum hf_status hf_survey_each_file(const struct hf_survey_directory *directory,
                                                hf_survey_visit visit, void *arg);
 
-/* Whether the survey's `waiting` job may start from a checkpoint or savepoint in the directory. */
-bool hf_survey_may_be_awaited(const struct hf_survey *survey,
-                              const struct hf_survey_directory *directory);
-/* How many of those directories a retention has postponed. */
-size_t hf_survey_count_awaited(const struct hf_survey *survey);
+/* The cause if a waiting job may start from a checkpoint or savepoint in the directory, or NULL. */
+const char *hf_survey_awaited_by(const struct hf_survey *survey,
+                                 const struct hf_survey_directory *directory);
+/* How many of those directories a retention has postponed. If any, *out_cause is the cause of one. */
+size_t hf_survey_count_awaited(const struct hf_survey *survey, const char **out_cause);
 /* Calls hf_stored_note_lapse for each expired snapshot. */
 void hf_survey_note_lapse(const struct hf_survey *survey, char not_checked[HF_ERROR_TEXT_MAX]);
 

@@ -564,15 +564,18 @@ class DaemonRetention(Retention):
     def test_a_stopped_deployment_keeps_its_restore_path(self):
         (declared, _), (ended, _) = self.ended(self.cp1), self.ended(self.cp1, JOB_B)
         self.kubernetes.add_workload("deployments", "orders", {"args": ["standalone-job", "--fromSavepoint", self.uri(declared)]})
-        # Neither an unknown restore path nor a role of version 0.8.0 stops the retention.
         self.kubernetes.add_workload("deployments", "standby", {"args": ["sh", "-c", "flink run -s $(latest.sh) a.jar"]})
-        self.kubernetes.api.forbidden_plurals.add("replicasets")
+        self.kubernetes.api.forbidden_plurals.add("replicasets")  # as in a role of version 0.8.0
         self.addCleanup(self.kubernetes.api.forbidden_plurals.clear)
         self.clock.advance(wall=40 * DAY)
         self.configure({"retention.ha-services": "kubernetes", "orphans.kubernetes": "true", "orphans.kubernetes.kubeconfig": self.sandbox.kubeconfig,
                         "orphans.watch": "false", "orphans.interval": "1d"})
-        self.assertRegex(json.dumps(self.turn()), "replicasets.*default/standby")
-        self.assertRegex(read(self.daemon.log), b"retention.not_checked .*default/standby")
+        self.turn()
+        self.assertRegex(read(self.daemon.log), b"retention.waiting_job .*default/standby")
+        self.assert_intact(ended)
+        self.kubernetes.api.resources["deployments", "standby"]["metadata"]["annotations"] = {"holdfast.io/restore-path": "none"}
+        self.assertIn("replicasets", json.dumps(self.turn()))
+        self.assertRegex(read(self.daemon.log), b"retention.not_checked .*replicasets")
         self.assert_intact(declared)
         self.assert_deleted(ended)
 

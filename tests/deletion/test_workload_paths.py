@@ -10,7 +10,6 @@ from tests.deletion.clock import DAY
 from tests.deletion.scenario import JOB_A, JOB_B, PluginJob
 from tests.deletion.test_renamed_paths import WithRenamedPaths
 
-UNKNOWN = "the restore path of the workload default/orders"
 KINDS = (("replicasets", None, True), ("replicasets", "Rollout", True), ("replicasets", "Deployment", False), ("daemonsets", None, True),
          ("replicationcontrollers", None, True), ("replicationcontrollers", "DeploymentConfig", False), ("cronjobs", None, True))
 
@@ -74,7 +73,6 @@ class WorkloadPaths(WithRenamedPaths):
                      (["sh", "-c", 'if [ -n "$FROM" ]; then flink run -s "$FROM" /opt/orders; fi; flink run -s "" /opt/a.jar'], {"FROM": ""}, False),
                      (["sh", "-c", 'if [ -n "$FROM" ]; then A="--fromSavepoint $FROM"; fi; standalone-job.sh -Dexecution.savepoint.path=$FROM a'], {"FROM": ""}, False),
                      (["sh", "-c", 'flink run -m $(curl -s consul/jm) "$JOB_JAR" -s earliest || echo "flink run -s /path/to/savepoint"'], {}, False),
-                     (["sh", "-c", 'FROM=$(cat /mnt/last)\nflink run -s $FROM a.jar'], {}, False),
                      (["sql-client.sh"], {"SQL": "-- SET 'execution.savepoint.path' = '/a';\n/*\nSET 'execution.savepoint.path' = '/b'; */"}, False),
                      (["sh", "-c", 'echo "backup of flink run history"; pg_dump -s flinkdb'], {}, False),
                      (["kubectl", "-n", "flink", "run", "x", "-s", "https://kubernetes.default"], {}, False),
@@ -100,9 +98,9 @@ class WorkloadPaths(WithRenamedPaths):
             self.workload(["sh", "-c", script, *(each.replace("PATH", path) for each in arguments)])
             self.assert_kept(used, True, script)
 
-    def test_a_path_that_only_the_pod_can_know_is_reported(self):
+    def test_a_path_that_only_the_pod_can_know_keeps_every_snapshot(self):
         secret = {"name": "FROM", "valueFrom": {"secretKeyRef": {"name": "orders", "key": "from"}}}
-        for case in ((["standalone-job", "-s", "$(FROM)"], 0, True), (["standalone-job", "-s", "$(FROM)"], 1, False),
+        for case in ((["standalone-job", "-s", "$(FROM)"], 0, True), (["standalone-job", "-s", "$(FROM)"], 1, True), (["taskmanager", "--fromSavepoint", "$(FROM)"], 1, False),
                      (["sh", "-c", 'flink run -s "$(latest.sh)" a.jar'], 1, True),
                      (["sh", "-c", "A=s3://b/c\nA=`latest.sh`\nstandalone-job.sh -Dexecution.savepoint.path=$A"], 0, True),
                      (["sh", "-c", 'FROM=${FROM:-none}; flink run -s "$FROM" a.jar'], 0, True),
@@ -113,19 +111,19 @@ class WorkloadPaths(WithRenamedPaths):
                      (["sh", "-c", 'printf "execution.savepoint.path: %s" "$FROM" >>config.yaml'], 0, True),
                      (["curl", "http://jm/jars/a/run?savepointPath=$(FROM)&parallelism=2"], 0, True),
                      (["sh", "-c", "kill -s $SIGNAL 1; flink run -p $FROM a.jar"], 0, False)):
-            self.renamed()
+            _, used, _ = self.renamed()
             workload = self.workload(case[0])
             workload["spec"]["template"]["spec"]["containers"][0]["env"] = [secret]
             workload["status"] = {"readyReplicas": case[1]}
-            self.assertEqual(UNKNOWN in self.expire().output, case[2], self.explain(str(case)))
+            self.assert_kept(used, case[2], case)
 
-    def test_a_secret_that_sets_the_option_or_overrides_an_empty_default_is_reported(self):
+    def test_a_secret_that_sets_the_option_or_overrides_an_empty_default_keeps_every_snapshot(self):
         self.kubernetes.api.store("configmaps", {"metadata": {"name": "defaults"}, "data": {"FROM": ""}})
         for container in ({"env": [{"name": "FLINK_CFG_EXECUTION_SAVEPOINT_PATH", "valueFrom": {"secretKeyRef": {"name": "a", "key": "b"}}}]},
                           {"envFrom": [{"configMapRef": {"name": "defaults"}}, {"secretRef": {"name": "a"}}], "args": ["standalone-job", "-s", "$(FROM)"]}):
-            self.ended(self.cp1)
+            checkpoint, _ = self.ended(self.cp1)
             self.kubernetes.add_workload("deployments", "orders", container)
-            self.assertIn(UNKNOWN, self.expire().output)
+            self.assert_kept(checkpoint, True, container)
 
     def test_replica_sets_are_read_in_the_namespace_that_permits_it(self):
         _, used, _ = self.renamed()

@@ -1,0 +1,144 @@
+"""A workload whose restore path a script or a Secret supplies, and the annotation that states such a path."""
+import itertools
+import os
+import re
+from pathlib import Path
+
+from tests.deletion.clock import DAY
+from tests.deletion.scenario import JOB_A, JOB_B, PluginJob
+from tests.deletion.test_renamed_paths import WithRenamedPaths
+from tests.deletion.test_retention import JOB_C
+
+COMPUTED = ["sh", "-c", "standalone-job.sh -Dkubernetes.cluster-id=blue -s $(latest.sh)"]
+STORAGES = {}, {"in_bucket": True}, {"in_hdfs": True}
+
+
+class UnknownStarts(WithRenamedPaths):
+    def standby(self, annotation=None, plural="deployments", arguments=COMPUTED):
+        self.kubernetes.add_workload(plural, "orders", {"args": arguments})
+        workload = self.kubernetes.api.resources[plural, "orders"]
+        if annotation is not None:
+            workload["metadata"]["annotations"] = {"holdfast.io/restore-path": annotation}
+        return workload
+
+    def sources(self):
+        return "--holdfast", *self.kubernetes.options, *self.zookeeper.options
+
+    def exists(self, *snapshots):
+        files = self.storage.snapshot()
+        return [snapshot + "/_metadata" in files for snapshot in snapshots]
+
+    def purge(self):
+        self.clock.advance(wall=DAY)
+        return self.holdfast("gc", "purge", "--folder", self.uri(self.storage.root), *self.sources(), "--older-than", "0s", "--yes")
+
+    def test_it_keeps_all_snapshots_until_the_suggested_option_releases_them(self):
+        for storage in STORAGES:
+            self.sandbox.reset({}, **storage)
+            (checkpoint, _), (savepoint, _) = self.ended(self.cp1, JOB_C), self.savepoints()
+            self.standby()
+            suggested = re.search("Deployment default/orders may start .* add (--unrelated [^ .]+)", self.expire().output)
+            self.assertEqual((bool(suggested), self.exists(checkpoint, savepoint)), (True, [True, True]), self.explain(str(storage)))
+            self.assertNotIn("no effect", self.expire(*suggested[1].split()).output)
+            self.assertEqual(self.exists(checkpoint, savepoint), [False, False], self.explain(str(storage)))
+
+    def test_an_annotated_directory_keeps_only_its_snapshots(self):
+        for storage, form in itertools.product(STORAGES, ("{}", " {}/ ,none", '"{}"')):
+            self.sandbox.reset({}, **storage)
+            lender, borrowed = self.ended(self.cp2, JOB_B)
+            used, _ = self.ended(self.cp1, JOB_C, [borrowed])
+            sibling, _ = self.ended(self.cp1 + "-old", JOB_A)
+            self.standby(form.format(self.uri(self.cp1)))
+            self.expire()
+            self.assertEqual(self.exists(used, lender, sibling), [True, False, False], self.explain(f"{storage}, {form}"))
+            self.assert_intact(used)
+
+    def test_an_annotation_counts_without_a_restore_option(self):
+        for case in "snapshot", "template", "root", "resource":
+            self.sandbox.reset({}, in_bucket=case == "root")
+            used, other = self.savepoints()
+            holder = self.resource("") if case == "resource" else self.standby(arguments=["/entrypoint.sh"])
+            holder = holder["spec"]["template"] if case == "template" else holder
+            value = "/".join(self.uri(used).split("/")[:3]) if case == "root" else self.uri(used) + "/_metadata"
+            holder.setdefault("metadata", {})["annotations"] = {"holdfast.io/restore-path": value}
+            self.expire()
+            self.assertEqual(self.exists(used, other), [True, case == "root"], self.explain(case))
+
+    def test_an_annotation_that_shows_no_directory_here_keeps_everything(self):
+        for annotation, is_kept in (("None", False), ("s3://other/state", False), ("", True), ("savepoints", True), ("s3://other/*/chk", True),
+                                    ("s3://other/$JOB", True), ("s3://other/a s3://other/b", True), ("/pod/savepoints", True)):
+            _, used, _ = self.renamed()
+            self.standby(annotation)
+            self.assert_kept(used, is_kept, annotation)
+
+    def test_an_annotation_overrides_a_renamed_path_but_not_a_named_snapshot(self):
+        path, used, other = self.renamed()
+        self.standby("none", arguments=["standalone-job", "-s", path, "--compare", other])
+        self.expire()
+        self.assertEqual(self.exists(used, other), [False, True], self.explain(""))
+
+    def test_a_pod_follows_its_owner(self):
+        for annotation in "none", None:
+            _, used, _ = self.renamed()
+            arguments = ["sh", "-c", "flink run -s $(latest.sh) a.jar"]
+            spec = self.standby(annotation, "daemonsets", arguments)["spec"]["template"]["spec"]
+            self.kubernetes.api.store("pods", {"metadata": {"name": "orders-x", "ownerReferences": [{"kind": "DaemonSet", "name": "orders"}]}, "spec": spec})
+            self.expire(*("--unrelated", "default/orders") * (annotation is None))
+            self.assert_deleted(used + "/_metadata")
+
+    def test_a_listed_checkpoint_of_its_cluster_ends_the_wait(self):
+        for source, ready, client, is_kept in (("holdfast", 0, "", False), ("kubernetes", 0, "", False), ("zookeeper", 1, "", False),
+                                               ("zookeeper", 0, "", True), ("holdfast", 1, "; flink run a.jar", True)):
+            _, used, _ = self.renamed()
+            self.standby(arguments=[*COMPUTED[:2], COMPUTED[2] + client])["status"] = {"readyReplicas": ready}
+            if source == "holdfast":
+                PluginJob(self, "blue", JOB_A, self.cp1).complete(1)
+            else:
+                self.store_job(getattr(self, source), "blue", JOB_A, self.checkpoint(f"{self.cp1}/{JOB_A}", 2))
+            self.assert_kept(used, is_kept, (source, ready, client))
+
+    def test_a_deletion_is_refused(self):
+        for annotation in None, self.uri(self.cp1):
+            self.sandbox.reset({})
+            checkpoint, _ = self.ended(self.cp1, JOB_C)
+            job = PluginJob(self, "green", JOB_B, self.cp1)
+            retained = job.complete(1)
+            job.suspend()
+            self.clock.advance(wall=DAY)
+            self.standby(annotation)
+            self.assertEqual(self.holdfast("checkpoints", "delete", checkpoint, "--ended", *self.sources(), "--apply", "--yes").code, 5, self.explain(""))
+            self.assertIn("default/orders", self.holdfast("clusters", "delete", "green", "--with-files", "--kubernetes", "--yes").output)
+            self.assertEqual(self.exists(checkpoint, retained), [True, True], self.explain(str(annotation)))
+
+    def test_a_purge_keeps_a_trashed_checkpoint_and_its_shared_files(self):
+        for storage, is_annotated, is_swept in itertools.product(STORAGES, (False, True), (False, True)):
+            self.sandbox.reset({}, **storage)
+            checkpoint, shared = self.ended(self.cp1, JOB_C)
+            self.prepare("checkpoints", "delete", self.uri(checkpoint), "--ended", *self.sources(), "--apply", "--yes")
+            if is_swept:
+                self.expire()
+                self.assert_deleted(shared)
+            self.standby(self.uri(self.cp1) if is_annotated else None)
+            self.expire()
+            self.assertEqual(self.purge().code, 8, self.explain(""))
+            names = [os.path.basename(path) for path in self.storage.snapshot()]
+            self.assertTrue({"_metadata", os.path.basename(shared)} <= set(names), self.explain(f"{storage}, {is_annotated}, {is_swept}"))
+
+    def test_a_purge_deletes_files_that_no_checkpoint_has_used(self):
+        leaked = self.state_file(f"{self.cp1}/{JOB_C}/shared")
+        self.clock.advance(wall=2 * DAY)
+        self.ended(self.cp1, JOB_C)
+        self.standby()
+        self.expire()
+        self.assertEqual((self.purge().code, list(Path(self.storage.root).rglob(os.path.basename(leaked)))), (0, []), self.explain(""))
+
+    def test_a_mirror_rotates_but_is_not_deleted(self):
+        mirror = f"{self.storage.root}/mirror"
+        self.standby()
+        for number in 1, 2:
+            self.checkpoint(f"{self.cp2}/{JOB_C}", number)
+            self.clock.advance(wall=DAY)
+            self.prepare("checkpoints", "mirror", self.uri(self.cp2), "file:" + mirror, "--keep", "1", *self.sources())
+        point, = Path(mirror).rglob("_metadata")
+        self.clock.advance(wall=DAY)
+        self.assertEqual(self.holdfast("checkpoints", "delete", str(point.parent.parent), "--ended", *self.sources(), "--apply", "--yes").code, 5, self.explain(""))
