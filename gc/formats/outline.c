@@ -1,6 +1,7 @@
 #include "gc/formats/outline.h"
 
 #include "base/memory.h"
+#include "base/text.h"
 #include "gc/formats/java_text.h"
 
 #include <string.h>
@@ -67,6 +68,13 @@ struct reading {
 static enum hf_status on_head(void *arg, const struct hf_metadata_head *head)
 {
     ((struct reading *)arg)->outline->head = *head;
+    return HF_OK;
+}
+
+static enum hf_status on_operator(void *arg, const struct hf_metadata_operator *op)
+{
+    ((struct reading *)arg)->outline->operator_sum +=
+        hf_text_hash(HF_TEXT_HASH, (const char *)op->id, sizeof op->id);
     return HF_OK;
 }
 
@@ -139,6 +147,7 @@ enum hf_status hf_outline_read(struct hf_outline *outline, const struct hf_metad
 {
     const struct hf_metadata_visitor visitor = {.arg = &(struct reading){.outline = outline},
                                                 .head = on_head,
+                                                .operator_ = on_operator,
                                                 .handle = on_handle,
                                                 .folder = on_folder,
                                                 .properties = on_properties,

@@ -9,6 +9,8 @@
 struct hf_outline {
     struct hf_metadata_head head;
     struct hf_metadata_properties properties;
+    /* The sum of the hf_text_hash of each operator ID. It is stored in mirrors. */
+    uint64_t operator_sum;
     /* Private. */
     struct hf_outline_entry *entries;
     size_t count;

@@ -2,20 +2,24 @@
 
 #include "backends/common/json_buf.h"
 #include "base/text.h"
+#include "maintenance/mirror/replaced_jobs.h"
 
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
 
-#define UNLISTED "unlisted"
-
-/* The newest restore point if the checkpoint's ID does not continue it, or NULL. */
+/* The newest restore point if the checkpoint's ID or its operators do not continue it, or NULL. */
 static const struct hf_mirror_point *point_before_restart(const struct hf_mirror_series *s,
-                                                          uint64_t id, const char *digest)
+                                                          uint64_t id, const char *digest,
+                                                          const char *operators)
 {
     const struct hf_mirror_point *newest = hf_mirror_series_newest(s);
+    const char *earlier = newest != NULL ? hf_mirror_point_operators(newest) : "";
+    const bool has_other_operators = earlier[0] != '\0' && strcmp(earlier, operators) != 0;
 
-    return newest != NULL && id <= (uint64_t)hf_json_int(newest->record, "checkpoint") &&
+    return newest != NULL &&
+                   (id <= (uint64_t)hf_json_int(newest->record, "checkpoint") ||
+                    has_other_operators) &&
                    strcmp(digest, hf_json_text(newest->record, "sha256")) != 0
                ? newest
                : NULL;
@@ -26,7 +30,7 @@ static const char *writer_of(const struct hf_mirror_point *point)
     const char *writer =
         point != NULL ? hf_json_text(json_object_get(point->record, "job"), "writer") : "";
 
-    return strcmp(writer, UNLISTED) != 0 ? writer : "";
+    return strcmp(writer, HF_MIRROR_UNLISTED) != 0 ? writer : "";
 }
 
 /* A job that has just shared the directory and is no longer listed, if the checkpoint can be its final one. */
@@ -60,7 +64,7 @@ static void mark_writer(const struct hf_mirror_series *s, const struct hf_mirror
         }
     }
     writer = ended_writer(s, job, id);
-    json_object_set_new(names, "writer", json_string(writer != NULL ? writer : UNLISTED));
+    json_object_set_new(names, "writer", json_string(writer != NULL ? writer : HF_MIRROR_UNLISTED));
     if (writer != NULL)
         json_object_set_new(names, "is_assumed", json_true());
 }
@@ -94,11 +98,12 @@ static json_t *inherited_names(const struct hf_mirror_series *s, const struct hf
     return names;
 }
 
-/* Without a job ID, the previous names stay only while the checkpoint IDs continue. The marks are for replaced_jobs.h. */
+/* Without a job ID, the previous names stay only while the checkpoints continue each other. The marks are for replaced_jobs.h. */
 static void mark_job(const struct hf_mirror_series *s, const struct hf_mirror_job *job, uint64_t id,
                      const char *digest, json_t *names)
 {
-    const struct hf_mirror_point *before = point_before_restart(s, id, digest);
+    const struct hf_mirror_point *before =
+        point_before_restart(s, id, digest, hf_json_text(names, "operators"));
     const json_t *previous = before != NULL ? json_object_get(before->record, "job") : NULL;
     const bool was_named = hf_json_text(previous, "id")[0] != '\0';
     const bool is_named = hf_text_or(job->id, NULL) != NULL;
@@ -119,8 +124,8 @@ static void mark_job(const struct hf_mirror_series *s, const struct hf_mirror_jo
 }
 
 json_t *hf_mirror_job_names(const struct hf_mirror_series *series, const struct hf_mirror_job *job,
-                            const struct hf_mirror_options *options, uint64_t id,
-                            const char *digest)
+                            const struct hf_mirror_options *options,
+                            const struct hf_outline *outline, const char *digest)
 {
     const struct hf_mirror_job unnamed = {.directory = job->directory};
     json_t *names = inherited_names(series, job, digest);
@@ -137,7 +142,8 @@ json_t *hf_mirror_job_names(const struct hf_mirror_series *series, const struct 
                                     {"directory", job->directory}};
     const struct hf_mirror_retention *keep = &options->retention;
 
-    mark_job(series, job, id, digest, names);
+    json_object_set_new(names, "operators", json_sprintf("%016" PRIx64, outline->operator_sum));
+    mark_job(series, job, outline->head.checkpoint_id, digest, names);
     for (size_t i = 0; i < HF_COUNT_OF(texts); i++) {
         if (hf_text_or(texts[i][1], NULL) != NULL)
             json_object_set_new(names, texts[i][0], json_string(texts[i][1]));

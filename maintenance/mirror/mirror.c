@@ -461,14 +461,13 @@ static json_t *record_of(const struct run *r, const struct hf_mirror_checkpoint 
 {
     const uint64_t now_ms = hf_clock_wall_ms();
 
-    return json_pack("{s:i, s:I, s:I, s:I, s:s, s:o*, s:o*, s:o, s:O}", "format", HF_MIRROR_FORMAT,
-                     "checkpoint", (json_int_t)plan->outline.head.checkpoint_id, "completed_ms",
-                     (json_int_t)completion_ms(r, c, digest, now_ms), "started_ms",
-                     (json_int_t)now_ms, "sha256", digest, "source", json_string(c->uri), "uri",
-                     json_string(r->series.uri), "job",
-                     hf_mirror_job_names(&r->series, r->job, &r->mirror->options,
-                                         plan->outline.head.checkpoint_id, digest),
-                     "files", plan->files);
+    return json_pack(
+        "{s:i, s:I, s:I, s:I, s:s, s:o*, s:o*, s:o, s:O}", "format", HF_MIRROR_FORMAT, "checkpoint",
+        (json_int_t)plan->outline.head.checkpoint_id, "completed_ms",
+        (json_int_t)completion_ms(r, c, digest, now_ms), "started_ms", (json_int_t)now_ms, "sha256",
+        digest, "source", json_string(c->uri), "uri", json_string(r->series.uri), "job",
+        hf_mirror_job_names(&r->series, r->job, &r->mirror->options, &plan->outline, digest),
+        "files", plan->files);
 }
 
 static bool goes_on(void *arg, uint64_t bytes)

@@ -13,6 +13,11 @@ const char *hf_mirror_point_job(const struct hf_mirror_point *point)
     return hf_text_or(hf_json_text(names, "id"), hf_json_text(names, "writer"));
 }
 
+const char *hf_mirror_point_operators(const struct hf_mirror_point *point)
+{
+    return hf_json_text(json_object_get(point->record, "job"), "operators");
+}
+
 /* Such a restore point is the job's final one, or one of a successor. It replaces no confirmed one. */
 static bool is_assumed(const struct hf_mirror_point *point)
 {
@@ -36,6 +41,24 @@ static bool is_first_assumed(const struct hf_mirror_series *series, size_t index
     return true;
 }
 
+/* Jobs that no source has listed share one name, but different applications have different operators. */
+static bool is_last_of_application(const struct hf_mirror_point *point,
+                                   const struct hf_mirror_point *newest)
+{
+    const char *job = hf_mirror_point_job(point);
+    const char *operators = hf_mirror_point_operators(point);
+
+    if (operators[0] == '\0' ||
+        (job[0] != '\0' && strcmp(job, HF_MIRROR_UNLISTED) != 0 && !is_assumed(point)) ||
+        HF_MUTANT(mirror_ignores_operators))
+        return false;
+    for (const struct hf_mirror_point *later = point + 1; later <= newest; later++) {
+        if (is_of_job(later, job) && strcmp(hf_mirror_point_operators(later), operators) == 0)
+            return false;
+    }
+    return true;
+}
+
 bool hf_mirror_is_last_of_replaced_job(const struct hf_mirror_series *series, size_t index)
 {
     const struct hf_mirror_point *point = &series->points[index];
@@ -46,6 +69,8 @@ bool hf_mirror_is_last_of_replaced_job(const struct hf_mirror_series *series, si
         return false;
     if (job[0] == '\0' &&
         strcmp(hf_json_text(json_object_get(newest->record, "job"), "follows"), point->name) == 0)
+        return true;
+    if (is_last_of_application(point, newest))
         return true;
     const bool may_be_final = !is_assumed(point) || is_first_assumed(series, index);
     for (const struct hf_mirror_point *later = point + 1; later <= newest; later++) {

@@ -5,10 +5,15 @@
 
 #include "maintenance/mirror/series.h"
 
-/* The ID of the job that has written the checkpoint, as far as known. "unlisted": a source lists other jobs in the
+#define HF_MIRROR_UNLISTED "unlisted"
+
+/* The ID of the job that has written the checkpoint, as far as known. HF_MIRROR_UNLISTED: a source lists other jobs in the
  * directory. "": no source has shown a job. */
 const char *hf_mirror_point_job(const struct hf_mirror_point *point);
-/* True for at most three restore points of each job ID, and three of the jobs that no source has listed. */
+/* Identifies the checkpoint's set of operators. "": the record is of version 0.8.0 or earlier. */
+const char *hf_mirror_point_operators(const struct hf_mirror_point *point);
+/* True for at most three restore points of each job ID, and three of the jobs that no source has listed. Without a
+ * confirmed job, it is also true for the last one with each set of operators. */
 bool hf_mirror_is_last_of_replaced_job(const struct hf_mirror_series *series, size_t index);
 
 #endif

@@ -168,6 +168,11 @@ def inline_metadata(number: int, size: int) -> tuple[bytes, int]:
     return start, len(start) + size + 14
 
 
+def with_operator(metadata_file: bytes, first_byte: int) -> bytes:
+    """Changes the operator ID in a result of `metadata`."""
+    return metadata_file[:24] + bytes([first_byte]) + metadata_file[25:]
+
+
 def checkpoint_number(metadata_file: bytes) -> int:
     return int(struct.unpack_from(">q", metadata_file, 8)[0])
 

@@ -845,6 +845,28 @@ class JobsFromMirrors(MirrorScenario):
         self.mirror_in_turn(({}, 2), ({}, 3), *(({JOB_B: each}, each) for each in (4, 5, 6)))
         self.assertEqual(self.numbers(), [3, 6], self.explain(""))
 
+    def mirror_applications(self, *checkpoints):
+        """Each is (the first byte of its operator ID, its number). No source lists their jobs."""
+        for operator, number in checkpoints:
+            self.storage.snapshot()
+            self.clock.advance(wall=HOUR)
+            path = self.complete(number, job=self.cp1) + "/_metadata"
+            self.storage.write(path, flink_format.with_operator(read(path), operator))
+            self.prepare(*self.line(), *self.zookeeper.options)
+
+    def test_each_application_keeps_its_last_restore_point_without_a_source(self):
+        self.mirror_applications((1, 1), (1, 2), (2, 3), (2, 4), (3, 1), (3, 5), (4, 6), (4, 7))
+        self.assertEqual(self.numbers(), [2, 4, 5, 7], self.explain(""))
+        self.mirror_applications((2, 8), (2, 9))
+        self.assertEqual(self.numbers(), [2, 5, 7, 9], self.explain(""))
+
+    def test_an_unseen_successor_with_other_operators_does_not_get_the_name_of_its_predecessor(self):
+        self.mirror_in_turn(({JOB_A: 1}, 1))
+        self.zookeeper.drop("blue")
+        self.mirror_applications((0, 2), (0, 3), (0, 4), (1, 5), (1, 6), (1, 7))
+        self.assertEqual(self.numbers(), [1, 2, 4, 7], self.explain(""))
+        self.assertRegex(self.prepare("checkpoints", "restore-advice", self.uri(self.to), JOB_A).output, "-s [^ ]*Z-4-")
+
     def test_without_a_source_the_restore_point_before_the_last_restart_of_the_ids_remains(self):
         self.mirror_in_turn(*(({}, each) for each in (7, 8, 1, 2, 9, 10)))
         self.assertEqual(self.numbers(), [8, 10], self.explain(""))
