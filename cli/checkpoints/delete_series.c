@@ -1,5 +1,7 @@
 #include "cli/checkpoints/delete_series.h"
 
+#include "backends/common/json_buf.h"
+#include "base/text.h"
 #include "cli/checkpoints/copy_access.h"
 #include "cli/checkpoints/file_removal.h"
 #include "cli/checkpoints/gc_folders.h"
@@ -10,6 +12,7 @@
 #include "cli/common/roots.h"
 #include "cli/common/space.h"
 #include "maintenance/mirror/removal.h"
+#include "maintenance/mirror/replaced_jobs.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -22,6 +25,8 @@ struct deleting {
     struct hf_copy_access access;
     struct hf_mirror_removal removal;
     struct hf_file_sets planned;
+    /* A warning about the earlier jobs in the series, or "". */
+    char replaced[HF_ERROR_TEXT_MAX];
 };
 
 static bool take_uri(const struct hf_cli *cli, char out[HF_GC_FILES_PATH_MAX])
@@ -96,6 +101,27 @@ static enum hf_status open_evidence(struct deleting *d, struct hf_error *err)
     return status;
 }
 
+static void describe_replaced_jobs(struct deleting *d, const struct hf_mirror_series *series)
+{
+    char jobs[HF_ERROR_TEXT_MAX - 128] = "";
+    char shown[48];
+    size_t count = 0;
+
+    for (size_t i = series->point_count; hf_mirror_previous_job(series, &i); count++) {
+        const struct hf_mirror_point *point = &series->points[i];
+        const char *name = hf_text_or(hf_json_text(json_object_get(point->record, "job"), "name"),
+                                      hf_mirror_point_job(point));
+        const size_t used = strlen(jobs);
+        snprintf(jobs + used, sizeof jobs - used, "%s%s", used > 0 ? ", " : "",
+                 hf_text_show(hf_text_or(name, "an unlisted job"), shown, sizeof shown));
+    }
+    if (count > 0)
+        snprintf(
+            d->replaced, sizeof d->replaced,
+            "this includes the last restore points of %zu earlier job(s) in the same directory: %s",
+            count, jobs);
+}
+
 static enum hf_status plan(struct deleting *d, struct hf_file_sets *out, struct hf_error *err)
 {
     struct hf_mirror_series series = {0};
@@ -104,6 +130,7 @@ static enum hf_status plan(struct deleting *d, struct hf_file_sets *out, struct 
     enum hf_status status = read_series(d, &d->removal.target, &series, err);
     if (status == HF_OK)
         status = hf_mirror_removal_plan(&d->removal, &series, out, err);
+    describe_replaced_jobs(d, &series);
     hf_mirror_series_release(&series);
     if (status == HF_OK && out->at[0]->why.status != HF_OK)
         return hf_error_set(err, out->at[0]->why.status, "the restore points are kept: %s",
@@ -193,6 +220,8 @@ static enum hf_status confirm_and_perform(struct deleting *d, int *out_code, str
         hf_cli_file_sets_print(cli, list);
     else if (cli->output == HF_CLI_JSON && (lacks_apply || cli->opt.dry_run))
         *out_code = hf_cli_print_json(cli, json_array_get(list, 0));
+    if (d->replaced[0] != '\0')
+        hf_cli_warn("%s", d->replaced);
     if (d->removal.not_checked[0] != '\0')
         hf_cli_warn("not checked: %s", d->removal.not_checked);
     if (lacks_apply)

@@ -16,7 +16,7 @@ enum { ATTEMPTS_WHILE_RUNNING = 3 };
 struct advising {
     struct hf_inventory *inventory;
     const struct hf_inventory_job *job;
-    /* The job's, with the additions below. It owns `recorded`, `declared` and `savepoint_directories`. */
+    /* The job's, with the additions below. It owns `recorded`, `declared`, `foreign` and `savepoint_directories`. */
     struct hf_job_history history;
     char directory[HF_GC_FILES_PATH_MAX];
     /* The record of an earlier run with this job ID whose state is among the candidates. */
@@ -147,6 +147,58 @@ static void take_earlier_run(struct advising *a, const char *start)
     }
 }
 
+/* When the first later job began to use the run's directory, as with create-subdir: false. 0: none has. */
+static json_int_t takeover_ms(const struct advising *a, const char *directory)
+{
+    const json_t *run = a->job->run;
+    const json_t *other;
+    json_int_t first_ms = 0;
+    size_t i;
+
+    json_array_foreach(a->inventory->runs.all, i, other)
+    {
+        const json_int_t ms = hf_json_int(other, "started_at");
+        if (ms >= hf_json_int(run, "ended_at") && (first_ms == 0 || ms < first_ms) &&
+            strcmp(hf_json_text(other, "job_id"), a->history.job) != 0 &&
+            hf_is_same_directory(hf_json_text(other, "checkpoint_dir"), directory))
+            first_ms = ms;
+    }
+    return first_ms;
+}
+
+/* A later job can even reuse the path of a recorded checkpoint that Flink has deleted. */
+static void exclude_later_jobs(const struct advising *a, const char *directory)
+{
+    const json_int_t ended_ms = hf_json_int(a->job->run, "ended_at");
+    json_auto_t *found = json_array();
+    struct hf_error ignored;
+    const json_t *each;
+    size_t i;
+
+    if (a->job->is_unfinished || ended_ms == 0 || strstr(directory, a->history.job) != NULL)
+        return;
+    const json_int_t since_ms = takeover_ms(a, directory);
+    if (since_ms == 0 || hf_checkpoints_list(a->inventory->places, directory, "chk-", found,
+                                             &ignored, &ignored) != HF_OK)
+        return;
+    json_array_foreach(found, i, each)
+    {
+        const char *path = hf_json_text(each, "path");
+        if (hf_candidate_time(each) < since_ms)
+            continue;
+        json_array_append_new(a->history.foreign, json_string(path));
+        for (size_t k = 0; hf_candidate_time(each) > ended_ms + HF_NEWEST_SAME_TIME_MS &&
+                           k < json_array_size(a->history.recorded);
+             k++) {
+            json_t *recorded = json_array_get(a->history.recorded, k);
+            if (hf_is_same_directory(hf_json_text(recorded, "path"), path))
+                json_object_set_new(
+                    recorded, "doubt",
+                    json_string("it was written after another job had taken over the directory"));
+        }
+    }
+}
+
 static void take_run(struct advising *a)
 {
     const struct hf_inventory_job *job = a->job;
@@ -169,6 +221,7 @@ static void take_run(struct advising *a)
         add_savepoint_directory(a, hf_json_text(job->run, "savepoint_dir"));
     if (directory[0] != '\0') {
         set_directory(a, directory);
+        exclude_later_jobs(a, directory);
         h->assumption = NULL;
         h->other_directory = NULL;
     }
@@ -575,12 +628,14 @@ void hf_advise(struct hf_inventory *inventory, struct hf_inventory_job *job, con
 {
     json_auto_t *recorded = copy_of(job->history.recorded);
     json_auto_t *declared = copy_of(job->history.declared);
+    json_auto_t *foreign = copy_of(job->history.foreign);
     json_auto_t *savepoint_directories = copy_of(job->history.savepoint_directories);
     struct advising a = {.inventory = inventory, .job = job, .history = job->history, .out = out};
 
     *out = (struct hf_advice){.status = HF_OK};
     a.history.recorded = recorded;
     a.history.declared = declared;
+    a.history.foreign = foreign;
     a.history.savepoint_directories = savepoint_directories;
     find_run(inventory, job);
     if (job->restore_points == NULL) {

@@ -15,6 +15,9 @@
 
 /* Everything is borrowed for the call of the visitor. Any member but history.job may be NULL. Paths
  * have no percent-encoding. */
+/* Fewer digits of a job ID would match an ordinary word too often. */
+enum { HF_INVENTORY_ID_PREFIX_MIN = 6 };
+
 struct hf_inventory_job {
     struct hf_job_history history;
     /* Such as "running", "no leader" or "mirrored". */
@@ -34,6 +37,8 @@ struct hf_inventory_job {
     /* In a mirror: the mirrored directory, and [{path, id, completed_ms, state}], newest first. */
     const char *original;
     json_t *restore_points;
+    /* Another job has taken over the mirrored directory. */
+    bool is_replaced;
     /* The daemon's entry of an observed job, which the output extends. */
     json_t *observed;
     /* The savepoint directory in the job graph. */
@@ -79,6 +84,8 @@ struct hf_inventory {
     /* The only job that is wanted, or NULL; and the same for several, as the keys of an object. */
     const char *job;
     const json_t *jobs;
+    /* A job's name, or its ID or the beginning of that. In a mirror, it selects a job that another one has replaced. */
+    const char *searched_name;
     /* In a mirror, only restore points of this age are candidates. */
     bool has_min_age;
     uint64_t min_age_ms;

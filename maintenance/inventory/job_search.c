@@ -12,8 +12,10 @@
 
 #include <strings.h>
 
-/* Fewer digits would match an ordinary word too often. */
-enum { ID_PREFIX_MIN = 6, KEY_SIZE = HF_RUN_CLUSTER_SIZE + HF_GC_JOB_SIZE + 2 };
+enum {
+    ID_PREFIX_MIN = HF_INVENTORY_ID_PREFIX_MIN,
+    KEY_SIZE = HF_RUN_CLUSTER_SIZE + HF_GC_JOB_SIZE + 2
+};
 
 /* ---------------------------------------------------------------------------- the request */
 
@@ -282,7 +284,7 @@ void hf_job_search_add(struct hf_job_search *s, struct hf_inventory_job *job)
         hf_yarn_names_pass(&s->yarn, s->inventory, job);
         return;
     }
-    if (job->restore_points != NULL &&
+    if (job->restore_points != NULL && !job->is_replaced &&
         (s->directory == NULL || hf_is_within_directory(job->original, s->directory)))
         add_original(s, job, match);
     else
@@ -459,6 +461,7 @@ static void visit_series(struct hf_job_search *s, const char *top)
     const char *spelled;
     json_t *uri;
 
+    s->inventory->searched_name = s->name;
     json_object_foreach(series, spelled, uri)
     {
         const char *rest = hf_location_name(spelled) + strlen("mirror-");
@@ -507,6 +510,7 @@ enum hf_status hf_job_search_directory(struct hf_job_search *s, const char *dire
 
     s->directory = directory;
     inventory->defers_mirrors = true;
+    inventory->searched_name = s->name;
     enum hf_status status = hf_inventory_of_directory(inventory, directory, err);
     if (status != HF_OK && status != HF_NOT_FOUND)
         return status;

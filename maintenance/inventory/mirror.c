@@ -8,6 +8,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include <strings.h>
+
 static const char *state_name(const struct hf_mirror_point *point)
 {
     if (point->state == HF_POINT_CLAIMED && !point->is_visible)
@@ -15,6 +17,29 @@ static const char *state_name(const struct hf_mirror_point *point)
     if (point->state == HF_POINT_UNUSABLE)
         return "archived";
     return point->missing_count > 0 || point->state == HF_POINT_DAMAGED ? "incomplete" : "complete";
+}
+
+/* For a restore point without a job ID, or with that of the newest one. */
+static const char *doubt_of_writer(const struct hf_mirror_series *s,
+                                   const struct hf_mirror_point *point)
+{
+    const json_t *newest = hf_mirror_series_names(s);
+    const char *operators = hf_mirror_point_operators(point);
+    const char *follows = hf_json_text(newest, "follows");
+
+    if (operators[0] != '\0' &&
+        strcmp(operators, hf_text_or(hf_json_text(newest, "operators"), operators)) != 0)
+        return "this checkpoint has other operators than the newest one, so another application or "
+               "an earlier version of the job wrote it";
+    if (hf_mirror_point_job(point)[0] != '\0')
+        return NULL;
+    if (hf_json_text(newest, "id")[0] != '\0')
+        return "no HA source has listed the job of this checkpoint, so it may be of an earlier job "
+               "in the same directory";
+    return follows[0] != '\0' && strcmp(point->name, follows) <= 0
+               ? "the checkpoint IDs have restarted since this checkpoint, so it may be of an "
+                 "earlier job in the same directory"
+               : NULL;
 }
 
 static const char *warning_of(const struct hf_mirror_series *s, const struct hf_mirror_point *point,
@@ -35,6 +60,9 @@ static const char *warning_of(const struct hf_mirror_series *s, const struct hf_
                "without the job ID lists all restore points";
     if (job[0] != '\0' && strcmp(job, hf_json_text(hf_mirror_series_names(s), "id")) != 0)
         return "an earlier job with another ID wrote this checkpoint to the same directory";
+    const char *doubt = doubt_of_writer(s, point);
+    if (doubt != NULL)
+        return doubt;
     for (size_t i = 0; i < s->file_count; i++) {
         if (s->files[i].is_claimed && hf_mirror_point_has(point, i))
             return "a job has claimed another restore point, and may delete files that this one "
@@ -71,10 +99,28 @@ static bool is_wanted(const struct hf_inventory *inventory, const struct hf_mirr
             hf_mirror_point_time(point) + inventory->min_age_ms <= hf_clock_wall_ms());
 }
 
+static bool is_searched(const char *typed, const char *id, const json_t *names)
+{
+    return strcmp(typed, hf_json_text(names, "name")) == 0 ||
+           (strlen(typed) >= HF_INVENTORY_ID_PREFIX_MIN &&
+            strncasecmp(typed, id, strlen(typed)) == 0);
+}
+
 /* The job that the caller asks for, if another one has followed it in this series. Otherwise NULL. */
 static const char *replaced_job(const struct hf_inventory *inventory,
                                 const struct hf_mirror_series *s)
 {
+    const json_t *newest = hf_mirror_series_names(s);
+    const char *typed = inventory->job == NULL ? hf_text_or(inventory->searched_name, NULL) : NULL;
+
+    for (size_t i = s->point_count; typed != NULL &&
+                                    !is_searched(typed, hf_json_text(newest, "id"), newest) &&
+                                    hf_mirror_previous_job(s, &i);) {
+        const char *job = hf_mirror_point_job(&s->points[i]);
+        if (strlen(job) == HF_GC_JOB_SIZE && strcmp(job, hf_json_text(newest, "id")) != 0 &&
+            is_searched(typed, job, json_object_get(s->points[i].record, "job")))
+            return job;
+    }
     if (inventory->job == NULL || inventory->job[0] == '\0' ||
         strcmp(inventory->job, hf_json_text(hf_mirror_series_names(s), "id")) == 0)
         return NULL;
@@ -165,6 +211,7 @@ enum hf_status hf_inventory_of_mirror(struct hf_inventory *inventory, const char
         .found_in = uri,
         .original = hf_json_text(names, "directory"),
         .restore_points = points,
+        .is_replaced = names != NULL && replaced_job(inventory, &series) != NULL,
         .flink_version = hf_json_text(names, "flink_version"),
         .resource = json_object_get(names, "resource")};
 

@@ -5,6 +5,7 @@
 #include "base/memory.h"
 #include "base/uri.h"
 #include "maintenance/mirror/keep_notes.h"
+#include "maintenance/mirror/replaced_jobs.h"
 #include "maintenance/roots/locations.h"
 
 #include <inttypes.h>
@@ -164,6 +165,8 @@ static void check_job(struct hf_mirror_removal *r, const struct hf_mirror_series
     const json_t *names = hf_mirror_series_names(s);
     const struct hf_root *root = find_job(&r->loaded, names);
 
+    for (size_t i = s->point_count; root == NULL && hf_mirror_previous_job(s, &i);)
+        root = find_job(&r->loaded, json_object_get(s->points[i].record, "job"));
     if (root != NULL)
         hf_file_set_keep(set, HF_CONFLICT,
                          "the job has not ended: the cluster %.200s (%s) still has it",

@@ -3,6 +3,7 @@
 #include "backends/common/json_buf.h"
 #include "base/mutant.h"
 #include "base/text.h"
+#include "gc/paths.h"
 
 #include <string.h>
 
@@ -41,16 +42,24 @@ static bool is_first_assumed(const struct hf_mirror_series *series, size_t index
     return true;
 }
 
-/* Jobs that no source has listed share one name, but different applications have different operators. */
+static bool lacks_job_directory(const struct hf_mirror_point *point)
+{
+    const char *directory = hf_json_text(json_object_get(point->record, "job"), "directory");
+    const size_t size = hf_path_size(directory, 1);
+
+    return size <= HF_GC_JOB_SIZE || directory[size - HF_GC_JOB_SIZE - 1] != '/' ||
+           !hf_gc_job_is_valid((struct hf_bytes){(const uint8_t *)directory + size - HF_GC_JOB_SIZE,
+                                                 HF_GC_JOB_SIZE});
+}
+
+/* Unlisted jobs, and those with a fixed job ID, share one name, but different applications have different operators. */
 static bool is_last_of_application(const struct hf_mirror_point *point,
                                    const struct hf_mirror_point *newest)
 {
     const char *job = hf_mirror_point_job(point);
     const char *operators = hf_mirror_point_operators(point);
 
-    if (operators[0] == '\0' ||
-        (job[0] != '\0' && strcmp(job, HF_MIRROR_UNLISTED) != 0 && !is_assumed(point)) ||
-        HF_MUTANT(mirror_ignores_operators))
+    if (operators[0] == '\0' || !lacks_job_directory(point) || HF_MUTANT(mirror_ignores_operators))
         return false;
     for (const struct hf_mirror_point *later = point + 1; later <= newest; later++) {
         if (is_of_job(later, job) && strcmp(hf_mirror_point_operators(later), operators) == 0)
@@ -78,4 +87,31 @@ bool hf_mirror_is_last_of_replaced_job(const struct hf_mirror_series *series, si
             return false;
     }
     return true;
+}
+
+static bool is_same_application(const struct hf_mirror_point *one,
+                                const struct hf_mirror_point *other)
+{
+    const char *operators[] = {hf_mirror_point_operators(one), hf_mirror_point_operators(other)};
+
+    return strcmp(hf_mirror_point_job(one), hf_mirror_point_job(other)) == 0 &&
+           (!lacks_job_directory(one) || operators[0][0] == '\0' || operators[1][0] == '\0' ||
+            strcmp(operators[0], operators[1]) == 0);
+}
+
+bool hf_mirror_previous_job(const struct hf_mirror_series *series, size_t *index)
+{
+    while ((*index)-- > 0) {
+        const struct hf_mirror_point *point = &series->points[*index];
+        bool is_last = point->state == HF_POINT_COMPLETE;
+        bool is_replaced = false;
+        for (size_t i = *index + 1; is_last && i < series->point_count; i++) {
+            is_replaced |= series->points[i].state == HF_POINT_COMPLETE;
+            is_last = series->points[i].state != HF_POINT_COMPLETE ||
+                      !is_same_application(point, &series->points[i]);
+        }
+        if (is_last && is_replaced)
+            return true;
+    }
+    return false;
 }

@@ -13,6 +13,7 @@
 #include "maintenance/inventory/run_records.h"
 #include "maintenance/mirror/layout.h"
 #include "maintenance/mirror/marks.h"
+#include "maintenance/mirror/replaced_jobs.h"
 #include "maintenance/retention/run.h"
 #include "maintenance/roots/borrower_notes.h"
 #include "maintenance/roots/checkpoint_object.h"
@@ -1027,12 +1028,30 @@ static enum hf_status plan_series(struct hf_retirement *r, struct hf_mirror_remo
                           json_object_get(r->directories, directory) != NULL &&
                           json_object_get(r->jobs, job) != NULL;
 
-    if (cluster[0] != '\0' ? strcmp(cluster, r->cluster) != 0 : !is_known)
+    const bool is_own = cluster[0] != '\0' ? strcmp(cluster, r->cluster) == 0 : is_known;
+    bool has_own = is_own;
+    bool has_other = !is_own;
+
+    for (size_t i = series->point_count; hf_mirror_previous_job(series, &i);) {
+        const char *earlier =
+            json_string_value(json_object_get(r->jobs, hf_mirror_point_job(&series->points[i])));
+        const char *owner =
+            hf_json_text(json_object_get(series->points[i].record, "job"), "cluster");
+        const bool is_ours =
+            earlier != NULL && strcmp(hf_text_or(owner, r->cluster), r->cluster) == 0;
+        has_own |= is_ours;
+        has_other |= !is_ours || earlier[0] != '\0';
+    }
+    if (!has_own)
         return HF_OK;
-    if (is_known && hf_json_text(r->jobs, job)[0] == '\0')
+    if (!has_other && is_known && hf_json_text(r->jobs, job)[0] == '\0')
         return hf_mirror_removal_plan(removal, series, sets, err);
     struct hf_file_set *set = hf_mirror_removal_set(sets, series->uri, job);
-    if (set != NULL)
+    if (set != NULL && has_other)
+        hf_file_set_keep(set, HF_CONFLICT,
+                         "it also has restore points of other jobs that used the same directory. "
+                         "If all have ended, run `holdfast checkpoints delete DIR --ended`");
+    else if (set != NULL)
         hf_file_set_keep(set, HF_CONFLICT, "%s",
                          is_known
                              ? hf_json_text(r->jobs, job)
@@ -1077,7 +1096,11 @@ enum hf_status hf_retirement_plan_mirror(struct hf_retirement *r, struct hf_mirr
         const char *one = json_string_value(json_array_get(all, i));
         const char *below = one + hf_path_size(uri, 0) + 1;
         struct hf_mirror_series series;
+        const bool has_no_job =
+            strlen(hf_location_name(one)) == strlen("mirror-") + HF_MIRROR_KEY_SIZE;
+        /* A command puts the series of a directory without a job ID directly into the target. */
         if (!has_own_job(r, one) && strlen(one) > strlen(uri) &&
+            !(has_no_job && strchr(below, '/') == NULL) &&
             strncmp(below, prefix, strlen(prefix)) != 0)
             continue;
         const bool is_read = hf_mirror_series_read(&series, &removal->target, one, &why) == HF_OK;

@@ -61,7 +61,7 @@ struct hf_job_history {
     const char *other_directory;
     /* URIs of directories that may contain savepoints of the job. */
     json_t *savepoint_directories;
-    /* The paths of checkpoints that an earlier job with the same ID wrote. */
+    /* The paths of checkpoints that another job or an earlier one with the same ID wrote. */
     json_t *foreign;
     /* The run of a checkpoint in the directory that `recorded` lacks. */
     enum hf_run (*run_of)(const struct hf_job_history *history, const json_t *found);

@@ -845,14 +845,14 @@ class JobsFromMirrors(MirrorScenario):
         self.mirror_in_turn(({}, 2), ({}, 3), *(({JOB_B: each}, each) for each in (4, 5, 6)))
         self.assertEqual(self.numbers(), [3, 6], self.explain(""))
 
-    def mirror_applications(self, *checkpoints):
+    def mirror_applications(self, *checkpoints, keep=1):
         """Each is (the first byte of its operator ID, its number). No source lists their jobs."""
         for operator, number in checkpoints:
             self.storage.snapshot()
             self.clock.advance(wall=HOUR)
             path = self.complete(number, job=self.cp1) + "/_metadata"
             self.storage.write(path, flink_format.with_operator(read(path), operator))
-            self.prepare(*self.line(), *self.zookeeper.options)
+            self.prepare(*self.line(keep), *self.zookeeper.options)
 
     def test_each_application_keeps_its_last_restore_point_without_a_source(self):
         self.mirror_applications((1, 1), (1, 2), (2, 3), (2, 4), (3, 1), (3, 5), (4, 6), (4, 7))
@@ -866,6 +866,52 @@ class JobsFromMirrors(MirrorScenario):
         self.mirror_applications((0, 2), (0, 3), (0, 4), (1, 5), (1, 6), (1, 7))
         self.assertEqual(self.numbers(), [1, 2, 4, 7], self.explain(""))
         self.assertRegex(self.prepare("checkpoints", "restore-advice", self.uri(self.to), JOB_A).output, "-s [^ ]*Z-4-")
+
+    def test_applications_with_one_job_id_keep_their_last_restore_points(self):
+        for operator, number in (1, 1), (1, 2), (2, 3), (2, 4):
+            self.clock.advance(wall=HOUR)
+            path = self.complete(number, job=self.cp1)
+            self.storage.write(path + "/_metadata", flink_format.with_operator(read(path + "/_metadata"), operator))
+            self.zookeeper.drop("blue")
+            self.store_job(self.zookeeper, "blue", FIXED_ID, path)
+            self.prepare(*self.line(), *self.zookeeper.options)
+        self.assertEqual(self.numbers(), [2, 4], self.explain(""))
+
+    def test_an_older_restore_point_that_may_be_of_a_predecessor_has_a_warning(self):
+        for case in "operators", "unlisted", "restart", "same job":
+            self.reset()
+            self.mirror_applications((0, 4))
+            if case == "unlisted":
+                self.mirror_in_turn(({JOB_B: 5}, 5))
+            else:
+                self.mirror_applications((case == "operators", 1 if case == "restart" else 5), keep=2)
+            advice = self.holdfast("checkpoints", "restore-advice", self.uri(self.to), "--older-than", "30m").output
+            self.assertEqual(("Z-4-" in advice, bool(re.search("(?m)^warning ", advice))), (True, case != "same job"), self.explain(case))
+
+    def replace_job(self):
+        """The clusters blue and green have each mirrored two checkpoints of one directory, and have ended."""
+        for cluster, job_id, numbers in ("blue", JOB_A, (3, 4)), ("green", JOB_B, (5, 6)):
+            job = PluginJob(self, cluster, job_id, self.cp1, subdirectory=False)
+            self.mirror_checkpoints_of(job, *numbers)
+            job.cancel()
+            job.session.close()
+            self.clock.advance(wall=HOUR)
+
+    def test_recover_does_not_offer_the_checkpoints_of_a_later_job(self):
+        self.replace_job()
+        self.assertRegex(self.prepare("recover", JOB_A, "-q").output, f"(?m)^.*{self.cp1}/chk-4$")
+        shutil.rmtree(f"{self.cp1}/chk-4")
+        for line in ("recover", JOB_A, "--folder", self.uri(self.to)), ("recover", self.uri(self.to), JOB_A), ("recover", self.uri(self.to), JOB_A[:8]):
+            self.assertRegex(self.holdfast(*line).output, "-s [^ ]*Z-4-", self.explain(""))
+
+    def test_the_restore_points_of_a_predecessor_are_not_deleted_unnoticed(self):
+        self.replace_job()
+        for cluster in "green", "blue":
+            result = self.holdfast("clusters", "delete", cluster, "--with-files", "--mirror", self.uri(self.to), "--yes")
+            self.assertEqual((self.numbers(), "restore points of other jobs" in result.output), ([4, 6], True), self.explain(cluster))
+        self.clock.advance(wall=2 * HOUR)
+        result = self.holdfast("checkpoints", "delete", os.path.dirname(self.points()[0]), "--ended", "--holdfast", "--dry-run")
+        self.assertIn("1 earlier job(s)", result.output)
 
     def test_without_a_source_the_restore_point_before_the_last_restart_of_the_ids_remains(self):
         self.mirror_in_turn(*(({}, each) for each in (7, 8, 1, 2, 9, 10)))
