@@ -54,6 +54,7 @@ static enum hf_status command_open(struct hf_orphans_command *c, struct hf_error
     /* Unlike --kubernetes beside --zookeeper, a context does not state where the JobManagers run. */
     s->may_run_elsewhere = is_of_context;
     s->are_named = cli->arg_count > 0;
+    s->reads_other_namespaces = true;
     s->unrelated = cli->opt.unrelated.at;
     s->unrelated_count = cli->opt.unrelated.count;
     hf_cli_check_unrelated(cli, &(struct hf_roots){0});

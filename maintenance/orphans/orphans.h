@@ -56,6 +56,8 @@ struct hf_orphans_settings {
     /* As in struct hf_flink_yarn. */
     const char *const *unrelated;
     size_t unrelated_count;
+    /* A scan of some namespaces looks for owners in the others too. That lists all workloads, so the daemon does not. */
+    bool reads_other_namespaces;
     bool skips_yarn;
     /* Only this cluster-id; NULL: all of them. */
     const char *cluster;

@@ -14,7 +14,8 @@ struct hf_flink_kubernetes {
     const char *cluster;                /* cluster-id; NULL: all clusters */
     const struct hf_flink_files *files; /* NULL: files are not looked for */
     uint64_t now_ms;                    /* time of the observation, since 1970 */
-    bool skips_owners; /* read only the ConfigMaps; no cluster can be judged then */
+    bool skips_owners;           /* read only the ConfigMaps; no cluster can be judged then */
+    bool reads_other_namespaces; /* see hf_flink_kubernetes_owners_anywhere */
 };
 
 /* Fills an empty observation with the evidence of each cluster that has an HA ConfigMap. The
@@ -39,6 +40,9 @@ HF_MUST_USE enum hf_status hf_flink_kubernetes_observe(struct hf_kube_client *cl
  * a whole: a kind that could not be listed is a failure in the evidence of each cluster. */
 void hf_flink_kubernetes_owners(struct hf_kube_client *client, const char *namespace_,
                                 struct hf_observation *out);
+/* The same, but if a cluster has no owner in its namespace, it also reads the workloads of the others, as far as permitted. */
+void hf_flink_kubernetes_owners_anywhere(struct hf_kube_client *client, const char *namespace_,
+                                         struct hf_observation *out);
 
 /* The workloads of the JobManagers in the evidence, as a new array of Kubernetes objects. NULL: one
  * could not be read. */

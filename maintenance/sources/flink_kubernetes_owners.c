@@ -47,7 +47,9 @@ struct kind {
 
 struct observer {
     struct hf_kube_client *client;
-    const char *namespace_;  /* to look in; NULL: all */
+    const char *namespace_; /* to look in; NULL: all */
+    /* A namespace whose workloads are skipped, because an earlier pass has read them; or NULL. */
+    const char *listed;
     const struct kind *kind; /* the one that is being listed */
     struct hf_observation *out;
     bool any_namespace; /* the clusters have none, as they come from ZooKeeper */
@@ -318,6 +320,23 @@ static bool is_labelled(struct observer *o, struct owners *owners, const struct 
            strcmp(type, "flink-standalone-kubernetes") == 0;
 }
 
+/* Flink's Kubernetes HA uses the namespace "default" unless an option names another, wherever the pod runs. Writes "" if
+ * neither applies. False: no memory. */
+static bool ha_namespace(struct observer *o, const struct hf_flink_pod *pod,
+                         char out[HF_KUBE_NAMESPACE_MAX + 1])
+{
+    static const char *const keys[] = {"high-availability.type", "high-availability"};
+    char type[128] = "";
+    bool ok = hf_flink_settings_value(&o->settings, pod, "kubernetes.namespace", out,
+                                      HF_KUBE_NAMESPACE_MAX + 1);
+
+    for (size_t i = 0; ok && out[0] == '\0' && type[0] == '\0' && i < HF_COUNT_OF(keys); i++)
+        ok = hf_flink_settings_value(&o->settings, pod, keys[i], type, sizeof type);
+    if (strcasecmp(type, "kubernetes") == 0 || strstr(type, ".KubernetesHaServicesFactory") != NULL)
+        hf_text_copy(out, HF_KUBE_NAMESPACE_MAX + 1, "default");
+    return ok;
+}
+
 /* Looks for cluster-ids in the settings. That may cost calls, so it is done only for what looks
  * like a JobManager or mentions a cluster-id. */
 static void owners_by_settings(struct observer *o, struct owners *owners, const struct candidate *c)
@@ -341,13 +360,19 @@ static void owners_by_settings(struct observer *o, struct owners *owners, const 
         owners->status = HF_NO_MEMORY;
         return;
     }
+    char configured[HF_KUBE_NAMESPACE_MAX + 1] = "";
+    if (!o->any_namespace && o->namespace_ == NULL && json_array_size(ids.ids) > 0 &&
+        !ha_namespace(o, &c->pod, configured))
+        owners->status = HF_NO_MEMORY;
     json_array_foreach(ids.ids, i, id)
     {
         owners_take_id(o, owners, c->pod.namespace_, json_string_value(id));
+        if (configured[0] != '\0')
+            owners_take_id(o, owners, configured, json_string_value(id));
     }
     json_decref(ids.ids);
-    if (owners->count == 0 && (may_be_custom || (c->rests && manages)) &&
-        component != HF_EV_TASK_MANAGER && !ids.is_known && ids.unread[0] != '\0')
+    if ((may_be_custom || (c->rests && manages)) && component != HF_EV_TASK_MANAGER &&
+        ids.unread[0] != '\0' && (ids.has_unknown || (owners->count == 0 && !ids.is_known)))
         owners_doubt(o, owners, c, ids.unread);
 }
 
@@ -443,7 +468,8 @@ static enum hf_status workload_visit(void *arg, json_t *item)
     struct owners owners = {.status = HF_OK};
 
     hf_observation_count(o->out);
-    if (hf_workload_is_revision(row.kind, item))
+    if (hf_workload_is_revision(row.kind, item) ||
+        (o->listed != NULL && strcmp(row.namespace_, o->listed) == 0))
         return HF_OK;
     row.component = component_of(labels, containers);
     row.owner_uid = hf_json_text(hf_kube_owner(meta), "uid");
@@ -805,8 +831,26 @@ static void owners_list_all(struct observer *o)
         hf_unlisted_kinds_text(&o->unlisted, o->out->skipped, sizeof o->out->skipped);
 }
 
-void hf_flink_kubernetes_owners(struct hf_kube_client *client, const char *namespace_,
-                                struct hf_observation *out)
+/* Credentials often cover only one namespace, so a missing permission is no failure. */
+static void owners_list_elsewhere(struct observer *o)
+{
+    bool has_ownerless = false;
+
+    for (size_t i = 0; i < o->out->count; i++)
+        has_ownerless |=
+            o->out->clusters[i]->count_workload + o->out->clusters[i]->count_resource == 0;
+    o->listed = o->namespace_;
+    o->namespace_ = NULL;
+    for (size_t i = 0;
+         has_ownerless && i < HF_WORKLOAD_KIND_COUNT && !HF_MUTANT(orphans_ignore_other_namespaces);
+         i++) {
+        const struct kind kind = kind_of(&hf_workload_kinds[i]);
+        owners_list(o, &kind, &hf_workload_kinds[i]);
+    }
+}
+
+static void find_owners(struct hf_kube_client *client, const char *namespace_, bool reads_elsewhere,
+                        struct hf_observation *out)
 {
     uint64_t requests = hf_kube_client_requests(client);
     json_auto_t *zookeeper_roots = json_object();
@@ -831,11 +875,25 @@ void hf_flink_kubernetes_owners(struct hf_kube_client *client, const char *names
     }
     if (out->count > 0)
         owners_list_all(&o);
+    if (reads_elsewhere && namespace_ != NULL)
+        owners_list_elsewhere(&o);
     tell_other_roots(&o);
     tell_doubts(&o);
     hf_flink_settings_release(&o.settings);
     hf_observation_release(&o.doubts);
     out->requests += hf_kube_client_requests(client) - requests;
+}
+
+void hf_flink_kubernetes_owners(struct hf_kube_client *client, const char *namespace_,
+                                struct hf_observation *out)
+{
+    find_owners(client, namespace_, false, out);
+}
+
+void hf_flink_kubernetes_owners_anywhere(struct hf_kube_client *client, const char *namespace_,
+                                         struct hf_observation *out)
+{
+    find_owners(client, namespace_, true, out);
 }
 
 static enum hf_status append_item(void *items, json_t *item)

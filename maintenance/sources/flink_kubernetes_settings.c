@@ -14,6 +14,7 @@
 #include "base/text.h"
 #include "gc/formats/cluster_id.h"
 #include "gc/formats/variables.h"
+#include "maintenance/sources/flink_conf.h"
 
 #include <ctype.h>
 #include <stdarg.h>
@@ -167,6 +168,7 @@ static void take_id(struct reading *r, const char *text, size_t size, bool is_fl
     struct hf_variables variables = {.get = variable_get, .arg = r->variables};
 
     if (!hf_variables_expand(&variables, text, size, id, sizeof id)) {
+        r->out->has_unknown |= is_flinks;
         if (variables.unknown[0] != '\0')
             note_unread(r, "its cluster-id contains the unknown variable %.100s",
                         variables.unknown);
@@ -487,6 +489,7 @@ static void read_maps(struct reading *r)
 
     r->reads_maps = true;
     r->out->unread[0] = '\0';
+    r->out->has_unknown = false;
     json_array_clear(r->out->ids);
     take_containers(r);
     json_array_foreach(json_object_get(r->pod->spec, "volumes"), i, volume)
@@ -551,6 +554,32 @@ bool hf_flink_settings_option(struct hf_flink_settings *settings, const struct h
 {
     return read_all(
         (struct reading){.from = settings, .pod = pod, .option = option, .files = option->files});
+}
+
+bool hf_flink_settings_value(struct hf_flink_settings *settings, const struct hf_flink_pod *pod,
+                             const char *key, char *out, size_t size)
+{
+    json_auto_t *files = json_object();
+    struct hf_flink_pod_option option = {.key = key, .files = files};
+    const char *name;
+    json_t *text;
+
+    if (files == NULL || !hf_flink_settings_option(settings, pod, &option))
+        return false;
+    hf_text_copy(out, size, option.value);
+    json_object_foreach(option.is_set ? NULL : files, name, text)
+    {
+        struct hf_flink_conf conf = {0};
+        if (out[0] == '\0' && json_is_string(text) &&
+            hf_flink_conf_parse(&conf, hf_flink_conf_form(name),
+                                HF_BYTES_OF_STRING(json_string_value(text)),
+                                &(struct hf_error){0}) == HF_OK)
+            hf_text_copy(
+                out, size,
+                hf_text_or(hf_flink_conf_get(&conf, (const char *const[]){key, NULL}), ""));
+        hf_flink_conf_release(&conf);
+    }
+    return true;
 }
 
 void hf_flink_settings_release(struct hf_flink_settings *settings)
