@@ -169,11 +169,15 @@ static void warn_of_waiting_job(const struct hf_survey *survey)
     const char *cause = "";
     const size_t awaited = hf_survey_count_awaited(survey, &cause);
 
-    if (awaited > 0)
+    if (awaited > 0 && cause != survey->waiting.text)
+        hf_cli_warn("%zu job(s) or savepoint(s) are kept because %s", awaited, cause);
+    else if (awaited > 0)
         hf_cli_warn(
             "%zu job(s) or savepoint(s) are kept because %s. If that job does not use "
             "them, run `holdfast gc run --folder DIR` with your retention and --unclaimed",
             awaited, cause);
+    if (awaited > 0 && survey->other_workloads[0] != '\0')
+        hf_cli_warn("these workloads need the annotation too: %s", survey->other_workloads);
 }
 
 int hf_cli_survey_end(const struct hf_survey *survey)

@@ -703,10 +703,12 @@ static const struct hf_stored_waiting *awaiting_job(struct need_check *c,
 {
     const struct hf_gc_history *run = &c->walk->run;
 
-    if (!hf_gc_is_metadata(entry->path) || c->purging->purge->is_unclaimed)
+    if (!hf_gc_is_metadata(entry->path))
         return NULL;
     if (has_unknown_start(recheck, path, &c->unknown_start))
         return &c->unknown_start;
+    if (c->purging->purge->is_unclaimed)
+        return NULL;
     if (!c->has_waiting)
         c->waiting = hf_recheck_waiting(recheck, run->head.is_tree ? run->marks.changed_ms : 0);
     if (!c->has_waiting || entry->modified_ms < c->oldest_ms)
@@ -732,7 +734,7 @@ static bool is_awaited(struct purging *p, const struct hf_recheck *recheck, cons
         return false;
     snprintf(directory, sizeof directory, "%.*s", (int)(end - path), path);
     *out = hf_stored_roots_awaiting_undo(recheck->stored, hf_location_name(directory));
-    if (out->submitted_ms != 0 && modified_ms <= out->submitted_ms)
+    if (out->submitted_ms != 0 && modified_ms <= out->submitted_ms && !p->purge->is_unclaimed)
         return true;
     if (!has_unknown_start(recheck, directory, out))
         return false;
@@ -751,10 +753,13 @@ static void hold(const struct need_check *c, const char *path, struct hf_gc_held
 
 static void explain_waiting(const struct hf_stored_waiting *waiting, struct hf_gc_held *held)
 {
-    snprintf(
-        held->why, sizeof held->why,
-        "%.400s, or run `holdfast gc purge` with --unclaimed if no such job uses this snapshot",
-        waiting->text);
+    if (waiting->is_of_workload)
+        snprintf(held->why, sizeof held->why, "%s", waiting->text);
+    else
+        snprintf(
+            held->why, sizeof held->why,
+            "%.400s, or run `holdfast gc purge` with --unclaimed if no such job uses this snapshot",
+            waiting->text);
 }
 
 /* Only the run's own check omits the jobs that had ended before the run. */
@@ -766,7 +771,7 @@ static enum hf_status note_awaited(struct need_check *c, const struct hf_recheck
     struct hf_gc_entry found;
     struct hf_need need;
 
-    if (c->awaited.count > 0 || c->purging->purge->is_unclaimed ||
+    if (c->awaited.count > 0 ||
         !is_awaited(c->purging, recheck, path, entry->modified_ms, &waiting))
         return HF_OK;
     enum hf_status status = hf_recheck_file(&c->own, path, &need, c->walk->err);

@@ -263,12 +263,11 @@ static enum hf_status check_files(struct hf_mirror_removal *r, const struct hf_m
                              "--unclaimed if that resource no longer exists",
                              s->points[i].name);
     }
-    for (size_t i = 0;
-         i < s->point_count && search != NULL && !r->is_unclaimed && set->why.status == HF_OK;
-         i++) {
+    for (size_t i = 0; i < s->point_count && search != NULL && set->why.status == HF_OK; i++) {
         struct hf_error lost;
         if (hf_stored_roots_check_snapshot(search->stored, s->uri,
-                                           hf_mirror_point_time(&s->points[i]), &lost) != HF_OK)
+                                           hf_mirror_point_time(&s->points[i]), r->is_unclaimed,
+                                           &lost) != HF_OK)
             hf_file_set_keep(set, HF_CONFLICT, "%s", lost.text);
     }
     const char *gap =

@@ -233,7 +233,9 @@ enum hf_status hf_deletion_prepare(const struct hf_deletion_request *request,
         const struct hf_stored_waiting waiting =
             hf_stored_roots_waiting(evidence->stored, UINT64_MAX);
         hf_stored_note_lapse(&waiting, written_ms, request->not_checked);
-        status = hf_stored_roots_check_snapshot(evidence->stored, target->uri, written_ms, err);
     }
+    if (status == HF_OK && written_ms != 0 && evidence->stored != NULL)
+        status = hf_stored_roots_check_snapshot(evidence->stored, target->uri, written_ms,
+                                                request->is_unclaimed, err);
     return status == HF_OK ? hf_gc_target_ready(target, err) : status;
 }

@@ -755,18 +755,14 @@ static enum hf_status check_snapshots(const struct hf_survey *survey,
     const uint64_t until_ms = hf_store_gaps_age_start(&survey->services.gaps,
                                                       survey->lost_submission_ms, survey->now_ms) +
                               HF_STORED_LOST_JOB_MS;
-    struct hf_stored_waiting waiting = survey->waiting;
     enum hf_status status = HF_OK;
 
-    if (d->unknown_start != NULL) {
-        waiting.submitted_ms = UINT64_MAX;
-        hf_text_copy(waiting.text, sizeof waiting.text, d->unknown_start);
-    }
     for (size_t i = 0; status == HF_OK && i < d->checkpoint_count; i++) {
         const uint64_t written_ms = d->checkpoints[i].written_ms;
         const bool is_kept = survey->lost_submission_ms != 0 &&
                              written_ms <= survey->lost_submission_ms && survey->now_ms < until_ms;
-        status = hf_stored_check_snapshot(written_ms, is_kept ? until_ms : 0, &waiting, err);
+        status =
+            hf_stored_check_snapshot(written_ms, is_kept ? until_ms : 0, &survey->waiting, err);
     }
     return status;
 }
@@ -797,6 +793,8 @@ static void expire(void *arg, struct hf_survey *survey)
                      hf_text_or(d->note,
                                 "another cluster or an earlier entry of the trash has a "
                                 "job with this ID, or a file is dated in the future"));
+        } else if (d->unknown_start != NULL) {
+            keep_job(s->retirement, d->job, d->unknown_start);
         } else if (!s->retirement->is_unclaimed && check_snapshots(survey, d, &lost) != HF_OK) {
             keep_job(s->retirement, d->job, lost.text);
         }

@@ -10,6 +10,7 @@
 #include "maintenance/storage/confinement.h"
 #include "maintenance/storage/mounts.h"
 
+#include <stdio.h>
 #include <string.h>
 
 struct hf_listed_starts {
@@ -23,6 +24,7 @@ struct hf_listed_starts {
     struct unknown_start {
         const struct hf_root *root;
         struct hf_location directory;
+        bool is_empty;
     } * unknown;
     size_t unknown_count;
 };
@@ -139,6 +141,16 @@ static bool has_later_state(const struct hf_listed_starts *s, struct hf_root_rea
     return false;
 }
 
+static bool may_wait(const struct hf_listed_starts *s, struct hf_root_reader *r,
+                     const struct hf_root *start, const char *snapshot)
+{
+    if (start->is_unrelated && hf_root_is_of_resource(start))
+        return false;
+    return (start->activity == HF_OF_IDLE_WORKLOAD && start->start != HF_START_NEVER &&
+            !HF_MUTANT(idle_workloads_trust_checkpoints)) ||
+           !has_later_state(s, r, start, snapshot);
+}
+
 /* With create-subdir: false, a job's own checkpoints are directly in the registered directory. */
 static bool is_own_checkpoint(const struct hf_listed_starts *s, const struct hf_root *start,
                               const char *snapshot)
@@ -193,13 +205,14 @@ static uint64_t submission_ms(const struct hf_listed_starts *s, const struct hf_
     return ms;
 }
 
-static void add_start(struct hf_listed_starts *s, const char *cluster, const char *job,
-                      const char *path, uint64_t ms)
+static void add_start(struct hf_listed_starts *s, const struct hf_root *root, const char *path,
+                      uint64_t ms)
 {
     json_array_append_new(
-        s->found, json_pack("{s:o, s:o, s:o, s:I}", "cluster", json_string_nocheck(cluster), "job",
-                            json_string_nocheck(job), "path", json_string_nocheck(path), "ms",
-                            (json_int_t)ms));
+        s->found,
+        json_pack("{s:o, s:o, s:o, s:I, s:b}", "cluster", json_string_nocheck(root->cluster), "job",
+                  json_string_nocheck(root->job), "path", json_string_nocheck(path), "ms",
+                  (json_int_t)ms, "is_of_resource", hf_root_is_of_resource(root)));
 }
 
 struct reading {
@@ -238,15 +251,15 @@ const json_t *hf_listed_starts_find(struct hf_listed_starts *s)
     struct hf_root_reader *r = &reading.reader;
 
     if (r->index == NULL || s->roots.incomplete.status != HF_OK)
-        add_start(s, "", "", "a path that was not read for lack of memory", 0);
+        add_start(s, &(struct hf_root){.source = "", .cluster = "", .job = ""},
+                  "a path that was not read for lack of memory", 0);
     for (size_t i = 0; r->index != NULL && i < s->roots.count; i++) {
         const struct hf_root *root = &s->roots.at[i];
         bool is_linked;
         if (may_be_start(root) && snapshot_of(r, root, snapshot, &is_linked) &&
             (is_linked || is_doubtful(s, snapshot)) && !is_own_checkpoint(s, root, snapshot) &&
-            !has_later_state(s, r, root, snapshot))
-            add_start(s, root->cluster, root->job,
-                      is_linked && root->kind != HF_ROOT_HANDLE ? root->uri : snapshot,
+            may_wait(s, r, root, snapshot))
+            add_start(s, root, is_linked && root->kind != HF_ROOT_HANDLE ? root->uri : snapshot,
                       submission_ms(s, root));
     }
     reading_end(&reading);
@@ -254,6 +267,28 @@ const json_t *hf_listed_starts_find(struct hf_listed_starts *s)
 }
 
 /* ---------------------------------------------------------------------------- unknown restore paths */
+
+static enum hf_status stop_at_entry(void *arg, const struct hf_gc_entry *entry)
+{
+    (void)arg;
+    return entry->path[0] != '\0' ? HF_EXISTS : HF_OK;
+}
+
+/* As after a typing error. A directory that cannot be listed is usually on another team's storage. */
+static bool is_empty(const struct hf_listed_starts *s, const struct hf_location *directory)
+{
+    char path[HF_GC_FILES_PATH_MAX];
+    struct hf_gc_files *files;
+    struct hf_error ignored;
+
+    if ((directory->spelled[0] == '/' && !directory->is_visible) ||
+        hf_files_by_uri_find(s->options.storages, directory->resolved, &files, path, &ignored) !=
+            HF_OK)
+        return false;
+    const enum hf_status status =
+        files->ops->list(files, path, false, stop_at_entry, NULL, &ignored);
+    return status == HF_OK || status == HF_NOT_FOUND;
+}
 
 /* False: no memory. */
 static bool find_unknown(struct hf_listed_starts *s)
@@ -266,13 +301,13 @@ static bool find_unknown(struct hf_listed_starts *s)
     for (size_t i = 0; s->unknown != NULL && i < 2 * s->roots.count; i++) {
         const struct hf_root *root = &s->roots.at[i % s->roots.count];
         if (root->workload[0] == '\0' || (root->lender[0] != '\0') != (i >= s->roots.count) ||
-            root->is_unrelated || has_later_state(s, &reading.reader, root, ""))
+            !may_wait(s, &reading.reader, root, ""))
             continue;
         struct unknown_start *start = &s->unknown[s->unknown_count++];
         start->root = root;
         /* Without a location, the root covers every directory. */
-        if (root->lender[0] != '\0')
-            (void)hf_location_init(&start->directory, root->lender);
+        if (root->lender[0] != '\0' && hf_location_init(&start->directory, root->lender))
+            start->is_empty = is_empty(s, &start->directory);
     }
     reading_end(&reading);
     return s->unknown != NULL;
@@ -290,24 +325,35 @@ struct hf_unknown_start hf_listed_starts_unknown(struct hf_listed_starts *s, con
 {
     static const struct hf_root unread = {
         .cluster = "", .lender = "", .workload = "a workload that was not read for lack of memory"};
-    struct hf_unknown_start found = {0};
 
     if (s->unknown == NULL && !find_unknown(s))
         return (struct hf_unknown_start){.root = &unread};
-    for (size_t i = 0;
-         found.root == NULL && i < s->unknown_count && !HF_MUTANT(unknown_starts_keep_nothing);
-         i++) {
-        const struct hf_location *directory = &s->unknown[i].directory;
-        const bool is_below =
-            directory->spelled == NULL || hf_location_may_be_below(uri, directory);
-        found.is_renamed = !is_below && may_be_renamed(directory, hf_uri_local_path(uri));
-        if (is_below || found.is_renamed)
-            found.root = s->unknown[i].root;
+    for (size_t i = 0; i < s->unknown_count && !HF_MUTANT(unknown_starts_keep_nothing); i++) {
+        const struct unknown_start *start = &s->unknown[i];
+        if (start->directory.spelled == NULL || hf_location_may_be_below(uri, &start->directory))
+            return (struct hf_unknown_start){.root = start->root};
+        if (start->is_empty || may_be_renamed(&start->directory, hf_uri_local_path(uri)))
+            return (struct hf_unknown_start){start->root, .is_doubtful = true};
     }
-    while (found.other_count + 1 < s->unknown_count &&
-           s->unknown[found.other_count + 1].root->lender[0] == '\0')
-        found.other_count++;
-    return found;
+    return (struct hf_unknown_start){0};
+}
+
+void hf_listed_starts_other_workloads(const struct hf_listed_starts *s, char *out, size_t size)
+{
+    enum { COUNT_SIZE = 32 };
+    size_t omitted = 0;
+
+    out[0] = '\0';
+    for (size_t i = 1; i < s->unknown_count && s->unknown[i].root->lender[0] == '\0'; i++) {
+        const char *name = s->unknown[i].root->workload;
+        const size_t used = strlen(out);
+        if (used + strlen(name) + COUNT_SIZE < size)
+            snprintf(out + used, size - used, "%s%s", used > 0 ? ", " : "", name);
+        else
+            omitted++;
+    }
+    if (omitted > 0)
+        snprintf(out + strlen(out), size - strlen(out), " and %zu more", omitted);
 }
 
 /* ---------------------------------------------------------------------------- missing checkpoints */

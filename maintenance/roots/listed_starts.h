@@ -17,20 +17,21 @@ void hf_listed_starts_take(struct hf_listed_starts *starts, const struct hf_root
 /* Reports a directory that the caller cleans. A restore path can rename only a snapshot on a file system. */
 void hf_listed_starts_cover(struct hf_listed_starts *starts, const char *uri);
 
-/* Returns a list of {cluster, job, path, ms} for the jobs without a checkpoint of their own. `ms` is no earlier than the
+/* Returns a list of {cluster, job, path, ms, is_of_resource} for the jobs without a checkpoint of their own. `ms` is no earlier than the
  * submission, or 0 if that time is unknown. The result is borrowed. Blocks. */
 const json_t *hf_listed_starts_find(struct hf_listed_starts *starts);
 
 struct hf_unknown_start {
     /* A root with `workload`, which is borrowed. NULL: there is none. */
     const struct hf_root *root;
-    /* It matches only because its directory may have another path on this host. */
-    bool is_renamed;
-    /* The other workloads that may start from any directory. */
-    size_t other_count;
+    /* It matches only because its directory is empty, or may have another path on this host. */
+    bool is_doubtful;
 };
 /* Finds a workload without a checkpoint that may start from a snapshot in the directory `uri`. Blocks. */
 struct hf_unknown_start hf_listed_starts_unknown(struct hf_listed_starts *starts, const char *uri);
+/* After that call, names the workloads besides the first that may start from any directory. "": there is none. */
+void hf_listed_starts_other_workloads(const struct hf_listed_starts *starts, char *out,
+                                      size_t size);
 
 /* The restore path of a job without a checkpoint of its own, if that is a missing checkpoint in a directory of this name.
  * NULL: there is none. The result is borrowed. Blocks. */

@@ -59,7 +59,7 @@ static const char *last_name(const char *cluster)
 }
 
 /* A resource does not show under which namespace its cluster is registered, but a random job ID is unique. The cluster
- * ID alone counts only for a running workload, because a stopped one can be the standby of another namespace. */
+ * ID alone counts only for a running application, because a stopped one can be the standby of another namespace. */
 bool hf_root_shares_job(const struct hf_root *root, const struct hf_root *other)
 {
     const bool is_resource = hf_root_is_of_resource(root);
@@ -67,7 +67,7 @@ bool hf_root_shares_job(const struct hf_root *root, const struct hf_root *other)
 
     return (is_resource && has_job && !hf_job_id_is_fixed(root->job)) ||
            ((strcmp(other->cluster, root->cluster) == 0 ||
-             (root->is_running &&
+             (root->activity == HF_OF_RUNNING_APPLICATION &&
               strcmp(last_name(other->cluster), last_name(root->cluster)) == 0)) &&
             (has_job || (is_resource && root->job[0] == '\0')));
 }

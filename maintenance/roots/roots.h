@@ -68,8 +68,9 @@ struct hf_root {
     /* Not "": this workload or resource, such as "Deployment flink/orders", has a restore path that Holdfast cannot
      * read. The root has no `uri`, and only hf_listed_starts_unknown uses it. */
     const char *workload;
-    /* With `workload`: it has a running pod. */
-    bool is_running;
+    /* Of a path in a workload's settings: whether the workload runs a JobManager in application mode. Otherwise a checkpoint
+     * of its cluster proves nothing, because it may be of another job, another HA service or an earlier deployment. */
+    enum { HF_OF_NO_WORKLOAD, HF_OF_IDLE_WORKLOAD, HF_OF_RUNNING_APPLICATION } activity;
     /* A file with Flink's serialized checkpoint (checkpoint_object.h). It is needed. With
      * HF_ROOT_CHECKPOINT, so is every file that it references. */
     const char *object;

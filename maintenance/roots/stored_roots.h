@@ -205,6 +205,8 @@ void hf_stored_roots_each_submission(const struct hf_stored_roots *stored,
 struct hf_stored_waiting {
     uint64_t submitted_ms; /* 0: there is none */
     char text[HF_ERROR_TEXT_MAX];
+    /* Set by hf_stored_roots_unknown_start. --unclaimed does not override it. */
+    bool is_of_workload;
     /* The same for the jobs whose JARs are too old to keep snapshots. */
     uint64_t lapsed_ms;
     char lapsed[HF_ERROR_TEXT_MAX];
@@ -220,6 +222,8 @@ struct hf_stored_waiting hf_stored_roots_waiting(const struct hf_stored_roots *s
  * it replaces *out. The rotation of a mirror does not ask, because a standby deployment would keep every restore point. */
 bool hf_stored_roots_unknown_start(const struct hf_stored_roots *stored, const char *uri,
                                    struct hf_stored_waiting *out);
+/* See hf_listed_starts_other_workloads. */
+void hf_stored_roots_other_workloads(const struct hf_stored_roots *stored, char *out, size_t size);
 /* A checkpoint in the trash keeps no shared file, but a listed job may need it after an undo. Returns such a job for the files of
  * the job's directory with this name: one with a renamed restore path, or one that starts from a missing checkpoint there. */
 struct hf_stored_waiting hf_stored_roots_awaiting_undo(const struct hf_stored_roots *stored,
@@ -235,7 +239,7 @@ HF_MUST_USE enum hf_status hf_stored_check_snapshot(uint64_t written_ms, uint64_
 /* The same for a snapshot in the directory `uri`, with the results of the functions above. */
 HF_MUST_USE enum hf_status hf_stored_roots_check_snapshot(const struct hf_stored_roots *stored,
                                                           const char *uri, uint64_t written_ms,
-                                                          struct hf_error *err);
+                                                          bool is_unclaimed, struct hf_error *err);
 /* The ID of a store that was not read and has a submission record in that cluster. NULL: none. */
 const char *hf_stored_roots_other_store(const struct hf_stored_roots *stored, const char *cluster);
 /* The --ha-folder that has the record. For a high-availability.storageDir, it is the placeholder "DIR". */

@@ -140,10 +140,13 @@ static void take_listed_starts(const struct hf_stored_roots *stored,
         latest->submitted_ms = period.until_ms;
         snprintf(latest->text, sizeof latest->text,
                  "%s%.32s of cluster %s starts from %s, which may be any earlier snapshot under "
-                 "another name. Wait until the job or a successor has a checkpoint",
+                 "another name. %s",
                  id[0] != '\0' ? "the job " : "a job", id,
                  hf_text_show(hf_json_text(job, "cluster"), cluster, sizeof cluster),
-                 hf_text_show(hf_json_text(job, "path"), path, sizeof path));
+                 hf_text_show(hf_json_text(job, "path"), path, sizeof path),
+                 json_is_true(json_object_get(job, "is_of_resource"))
+                     ? "Annotate its workload with " HF_RESTORE_PATH_ANNOTATION "=DIRECTORY"
+                     : "Wait until the job or a successor has a checkpoint");
     }
 }
 
@@ -232,31 +235,37 @@ bool hf_stored_roots_unknown_start(const struct hf_stored_roots *stored, const c
                                    struct hf_stored_waiting *out)
 {
     const struct hf_unknown_start start = hf_listed_starts_unknown(stored->listed, uri);
-    char others[40] = "";
     char directory[120];
+    char cause[HF_ERROR_TEXT_MAX];
 
     if (start.root == NULL)
         return false;
-    out->submitted_ms = UINT64_MAX;
-    if (start.other_count > 0)
-        snprintf(others, sizeof others, " (like %zu more)", start.other_count);
     hf_text_show(start.root->lender, directory, sizeof directory);
     if (start.root->lender[0] == '\0')
-        snprintf(out->text, sizeof out->text,
-                 "%.150s%s may start from any snapshot, because a script or a Secret supplies its "
-                 "restore path. "
-                 "Annotate it with " HF_RESTORE_PATH_ANNOTATION
-                 "=DIRECTORY or =none, or add --unrelated %.140s",
-                 start.root->workload, others, start.root->cluster);
+        snprintf(
+            cause, sizeof cause,
+            "may start from any snapshot, because only its pod can determine its restore path. "
+            "Annotate it with " HF_RESTORE_PATH_ANNOTATION "=DIRECTORY or =none");
+    else if (start.is_doubtful)
+        snprintf(cause, sizeof cause,
+                 "may start from any snapshot, because %s is empty, missing or another volume on "
+                 "this host. Correct its annotation " HF_RESTORE_PATH_ANNOTATION,
+                 directory);
     else
-        snprintf(out->text, sizeof out->text,
-                 "%.150s may start from a snapshot in %s, according to its "
-                 "annotation " HF_RESTORE_PATH_ANNOTATION "%s",
-                 start.root->workload, directory,
-                 start.is_renamed ? ". That directory may have another path on this host, so "
-                                    "annotate it with the path here"
-                                  : "");
+        snprintf(cause, sizeof cause,
+                 "may start from a snapshot in %s. To release those, change its "
+                 "annotation " HF_RESTORE_PATH_ANNOTATION,
+                 directory);
+    snprintf(out->text, sizeof out->text, "%.120s %.250s, or add --unrelated %.110s",
+             start.root->workload, cause, start.root->cluster);
+    out->submitted_ms = UINT64_MAX;
+    out->is_of_workload = true;
     return true;
+}
+
+void hf_stored_roots_other_workloads(const struct hf_stored_roots *stored, char *out, size_t size)
+{
+    hf_listed_starts_other_workloads(stored->listed, out, size);
 }
 
 struct hf_stored_waiting hf_stored_roots_awaiting_undo(const struct hf_stored_roots *stored,
@@ -327,11 +336,16 @@ enum hf_status hf_stored_check_snapshot(uint64_t written_ms, uint64_t kept_until
 }
 
 enum hf_status hf_stored_roots_check_snapshot(const struct hf_stored_roots *stored, const char *uri,
-                                              uint64_t written_ms, struct hf_error *err)
+                                              uint64_t written_ms, bool is_unclaimed,
+                                              struct hf_error *err)
 {
-    struct hf_stored_waiting waiting = hf_stored_roots_waiting(stored, UINT64_MAX);
+    struct hf_stored_waiting waiting = {0};
 
-    hf_stored_roots_unknown_start(stored, uri, &waiting);
+    if (hf_stored_roots_unknown_start(stored, uri, &waiting))
+        return hf_error_set(err, HF_CONFLICT, "%s", waiting.text);
+    if (is_unclaimed)
+        return HF_OK;
+    waiting = hf_stored_roots_waiting(stored, UINT64_MAX);
     return hf_stored_check_snapshot(written_ms, hf_stored_roots_kept_until(stored, written_ms),
                                     &waiting, err);
 }

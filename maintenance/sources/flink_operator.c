@@ -234,7 +234,6 @@ static void add_unknown_path(const struct listing *l, const struct hf_workload_p
     root.state = HF_ROOT_DECLARED;
     root.workload = l->workload;
     root.lender = found->directory;
-    root.is_running = found->is_running;
     hf_roots_add(l->roots, &root);
 }
 
@@ -253,7 +252,9 @@ static void on_workload_path(void *arg, const struct hf_workload_path *found)
     l.root.start = found->is_overridden  ? HF_START_NEVER
                    : found->is_submitted ? HF_START_NEXT
                                          : HF_START_FIRST;
-    l.root.self_contained = found->is_mention;
+    l.root.self_contained =
+        found->is_mention || (found->is_overridden && !hf_uri_is_remote(found->path));
+    l.root.activity = found->runs_application ? HF_OF_RUNNING_APPLICATION : HF_OF_IDLE_WORKLOAD;
     if (found->cluster_id != NULL) {
         snprintf(cluster, sizeof cluster, "%.*s/%s", (int)strcspn(l.root.cluster, "/"),
                  l.root.cluster, found->cluster_id);
@@ -273,6 +274,21 @@ static void note_unread_maps(const struct listing *l, const json_t *meta)
         narrow(l, "their ConfigMaps cannot be read");
     else
         add_gap(l, l->root.cluster, "a ConfigMap of this workload cannot be read");
+}
+
+/* The annotation states what a local path of the spec or the status stands for. */
+static void override_renamed(const struct listing *l, size_t first, size_t end)
+{
+    char path[HF_GC_FILES_PATH_MAX];
+
+    for (size_t i = first; i < end; i++) {
+        struct hf_root *root = &l->roots->at[i];
+        if (hf_uri_is_remote(root->uri))
+            continue;
+        root->start = HF_START_NEVER;
+        root->self_contained |=
+            hf_restore_words_classify(root->uri, strlen(root->uri), path) != HF_RESTORE_SNAPSHOT;
+    }
 }
 
 /* A FlinkDeployment or a FlinkSessionJob. */
@@ -296,9 +312,12 @@ static enum hf_status visit_job(void *arg, json_t *item)
     add_status(l, status);
     mark_start(l, spec, status, first, spec_end);
     const char *kind = session[0] != '\0' ? "FlinkSessionJob" : "FlinkDeployment";
+    const size_t status_end = l->roots->count;
     name_workload(l, kind, meta);
     if (l->workloads != HF_WORKLOAD_ROOTS_NONE && !hf_flink_resource_paths(&l->reader, kind, item))
         note_unread_maps(l, meta);
+    if (l->reader.is_annotated)
+        override_renamed(l, first, status_end);
     if (l->root.job[0] != '\0' && !has_ended(status))
         add_job(l, id, spec, session[0] != '\0' ? json_object_get(l->sessions, cluster) : spec,
                 strcmp(hf_json_text(status, "lifecycleState"), "SUSPENDED") == 0);

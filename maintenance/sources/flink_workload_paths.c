@@ -200,23 +200,27 @@ static bool visit_paths(struct hf_workload_reader *r, struct object *o)
         s.has_unknown_path = false;
         is_read = hf_flink_settings_visit(&r->settings, pod, hf_restore_words_take, &s, files);
     }
+    take_arguments(&s, json_object_get(pod->spec, "initContainers"));
+    take_arguments(&s, json_object_get(pod->spec, "containers"));
+    hf_restore_words_take_files(&s, files);
+    json_decref(s.environment);
+    const bool is_submitted = s.has_client && !o->is_resource;
     struct hf_workload_path found = {.directory = "",
-                                     .is_submitted = s.has_client && !o->is_resource,
-                                     .is_running = o->is_running};
-    if (o->annotation != NULL) {
+                                     .is_submitted = is_submitted,
+                                     .runs_application = o->is_running && !is_submitted &&
+                                                         (o->is_resource || s.has_application)};
+    r->is_annotated = o->annotation != NULL;
+    if (r->is_annotated) {
         report_annotation(r, o, found);
     } else if (s.has_unknown_path && !o->has_unknown_path && !is_task_manager(pod)) {
         o->has_unknown_path = true;
         report(r, o, found);
     }
-    take_arguments(&s, json_object_get(pod->spec, "initContainers"));
-    take_arguments(&s, json_object_get(pod->spec, "containers"));
-    hf_restore_words_take_files(&s, files);
     found.is_mention = s.lacks_flink;
     json_object_foreach(paths, found.path, is_renamed)
     {
         found.is_renamed = json_is_true(is_renamed);
-        found.is_overridden = found.is_renamed && o->annotation != NULL;
+        found.is_overridden = found.is_renamed && (r->is_annotated || is_task_manager(pod));
         report(r, o, found);
     }
     return is_read && !s.has_failed;
@@ -256,9 +260,14 @@ static json_t *pod_of_resource(const json_t *spec)
         if (json_is_array(list) && json_array_extend(json_object_get(pod, name), list) != 0)
             return NULL;
     }
-    json_t *container =
-        json_pack("{s:O*, s:O*}", "args", json_object_get(json_object_get(spec, "job"), "args"),
-                  "settings", json_object_get(spec, "flinkConfiguration"));
+    const json_t *settings = json_object_get(spec, "flinkConfiguration");
+    /* An image can substitute variables there. The operator's own rules cover a literal path. */
+    const char *path = hf_text_or(hf_json_text(settings, "execution.state-recovery.path"),
+                                  hf_json_text(settings, "execution.savepoint.path"));
+    json_t *container = json_pack(
+        "{s:O*, s:O*, s:o*}", "args", json_object_get(json_object_get(spec, "job"), "args"),
+        "settings", settings, "restore",
+        strchr(path, '$') != NULL ? json_sprintf("-Dexecution.savepoint.path=%s", path) : NULL);
     return json_array_append_new(json_object_get(pod, "containers"), container) == 0
                ? json_incref(pod)
                : NULL;

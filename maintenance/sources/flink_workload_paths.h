@@ -14,11 +14,12 @@ struct hf_workload_path {
     const char *directory;
     /* Flink gives no snapshot this name. */
     bool is_renamed;
-    /* The annotation states the restore path, so this one is not that of another snapshot. */
+    /* The annotation states the restore path, or the workload is a TaskManager, so the path stands for no other snapshot. */
     bool is_overridden;
     /* A client submits the job to a cluster that may have other jobs. */
     bool is_submitted;
-    bool is_running;
+    /* It runs a JobManager in application mode, and no client. */
+    bool runs_application;
     /* Unless `path` identifies a snapshot: the cluster ID that the workload sets. NULL: it is unknown. */
     const char *cluster_id;
     /* Nothing shows that the workload starts Flink, so the path may be an example. */
@@ -30,6 +31,8 @@ struct hf_workload_reader {
     struct hf_flink_settings settings;
     void (*visit)(void *arg, const struct hf_workload_path *found);
     void *arg;
+    /* Read-only: the last object has the annotation. */
+    bool is_annotated;
     /* Private: {"Kind namespace/name": its annotation, or true if it has an unknown path} */
     json_t *owners;
 };

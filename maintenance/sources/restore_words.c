@@ -159,12 +159,17 @@ static void note_word(struct hf_restore_words *s, const char *word)
     s->is_in_substitution =
         !is_client && strchr(word, ')') == NULL && strstr(word, "standalone-job") == NULL &&
         (s->is_in_substitution || (s->owner == HF_OPTION_OF_FLINK && strstr(word, "$(") != NULL));
-    s->lacks_flink &= !(is_client && s->follows_flink) && strstr(word, "standalone-job") == NULL;
+    s->lacks_flink &= !(is_client && s->follows_flink) && strcmp(word, "--job-classname") != 0 &&
+                      strstr(word, "standalone-job") == NULL;
     s->follows_flink = is_flink_command(s, word);
     s->has_client |= is_client;
+    s->has_application |=
+        strstr(word, "standalone-job") != NULL || strcmp(word, "kubernetes-application") == 0;
+    s->has_xargs = (s->has_xargs && s->distance == 0) || strcmp(word, "xargs") == 0;
+    s->has_unknown_path |= s->has_xargs && word[0] == '-' && is_restore_option(s, word, "");
     s->is_assigned = (s->is_assigned && s->distance == 0) || word[strcspn(word, "=/")] == '=';
     s->has_stop = !is_client && (s->has_stop || strcmp(word, "stop") == 0);
-    if (is_client || strstr(word, "standalone-job") != NULL)
+    if (is_client || strstr(word, "standalone-job") != NULL || strcmp(word, "--job-classname") == 0)
         s->owner = HF_OPTION_OF_FLINK;
     else if (is_one_of(word, others, HF_COUNT_OF(others)))
         s->owner = HF_OPTION_OF_ANOTHER_PROGRAM;
@@ -283,6 +288,15 @@ static bool has_relative_path(const struct hf_restore_words *s, const struct set
             (!is_savepoint_path(t->key) && !hf_flink_setting_is_called(t->key, "fromsavepoint")));
 }
 
+/* A variable or a call in program code, as in `{"savepointPath": path}`. */
+static bool is_expression(const struct hf_restore_words *s, const struct setting *t)
+{
+    return t->has_separator && t->has_punctuation && isalpha((unsigned char)t->value[0]) != 0 &&
+           !is_absolute(t->value) &&
+           (strchr(t->value, '(') != NULL ||
+            (hf_restore_words_is_relative(t->value) && !has_relative_path(s, t)));
+}
+
 static void take_setting(struct hf_restore_words *s, const struct setting *t)
 {
     const char *path = t->value;
@@ -298,7 +312,8 @@ static void take_setting(struct hf_restore_words *s, const struct setting *t)
         !HF_MUTANT(workloads_need_snapshot_names))
         add_path(s, path, true);
     s->lacks_flink &= !is_restored;
-    s->has_unknown_path |= is_restored && t->is_adjacent && t->is_computed &&
+    s->has_unknown_path |= is_restored && t->is_adjacent &&
+                           (t->is_computed || is_expression(s, t)) &&
                            (strchr(path, '$') == NULL || !is_savepoint_name(name));
 }
 
@@ -341,8 +356,10 @@ static void take_word(struct hf_restore_words *s, const char *word, bool is_comp
 
     snprintf(key, sizeof key, "%.*s", (int)size + 1, word);
     clean_path(value, t.value);
-    /* The placeholders of printf and of templates. */
-    if (t.value[0] == '%' || strncmp(t.value, "__", 2) == 0 || strncmp(t.value, "{{", 2) == 0)
+    /* The placeholders of printf, xargs and templates, and a shell's wildcard. */
+    if (t.value[0] == '%' || t.value[0] == '{' || strncmp(t.value, "__", 2) == 0 ||
+        strstr(t.value, "/__") != NULL || strstr(t.value, "/{") != NULL ||
+        strchr(t.value, '*') != NULL)
         t.is_computed = true;
     take_setting(s, &t);
     assign(s, &t);
@@ -398,6 +415,10 @@ void hf_restore_words_take(void *arg, const char *word, const json_t *environmen
     struct hf_restore_words *s = arg;
     struct hf_script_word expanded;
 
+    if (s->environment != environment) {
+        json_decref(s->environment);
+        s->environment = json_incref((json_t *)(uintptr_t)environment);
+    }
     if (word[0] == '\0' || word[0] == '\n') {
         end_line(s, word[0] == '\0');
         return;
@@ -472,9 +493,15 @@ void hf_restore_words_take_files(struct hf_restore_words *s, json_t *files)
                                                         &(struct hf_error){0}) == HF_OK
                 ? hf_flink_conf_get(&conf, keys)
                 : NULL;
-        if (path != NULL && strchr(path, '$') == NULL) {
-            struct setting t = {.key = keys[0], .is_adjacent = true, .has_separator = true};
-            clean_path(path, t.value);
+        struct hf_script_word expanded = {.count = 0};
+        if (path != NULL)
+            hf_script_word_expand(s->variables, s->environment, path, &expanded);
+        for (size_t i = 0; i < expanded.count; i++) {
+            struct setting t = {.key = keys[0],
+                                .is_adjacent = true,
+                                .has_separator = true,
+                                .is_computed = expanded.is_computed};
+            clean_path(expanded.values[i], t.value);
             take_setting(s, &t);
         }
         hf_flink_conf_release(&conf);

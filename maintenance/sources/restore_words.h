@@ -26,6 +26,12 @@ struct hf_restore_words {
     bool has_parameter;
     /* Of script_variables.h. */
     json_t *variables;
+    /* That of the last word. The caller releases it. */
+    json_t *environment;
+    /* A word starts a JobManager in application mode. */
+    bool has_application;
+    /* The command gets further arguments from xargs. */
+    bool has_xargs;
     /* What the preceding words have shown. `section` is the last YAML key that had nested keys. */
     char previous[HF_RESTORE_KEY_SIZE], section[HF_RESTORE_KEY_SIZE];
     /* What has followed `previous`: the ends of arguments, of which a line end counts as two, and a "=" or ":". */

@@ -277,15 +277,14 @@ bool hf_storage_review_finds_claim(struct hf_storage_review *review)
 /* A purge keeps a checkpoint from which such a job may start, which is of no use without its shared files. */
 static bool may_be_awaited(struct hf_storage_review *review, const struct hf_gc_entry *entry)
 {
-    if (review->is_unclaimed || !is_claimable(entry) || is_active(review) ||
-        HF_MUTANT(gc_sweeps_files_of_awaited_trash))
+    if (!is_claimable(entry) || is_active(review) || HF_MUTANT(gc_sweeps_files_of_awaited_trash))
         return false;
     if (!review->knows_awaited) {
         review->knows_awaited = true;
         struct hf_stored_waiting waiting =
             hf_stored_roots_awaiting_undo(review->stored, hf_location_name(review->directories[0]));
         hf_stored_roots_unknown_start(review->stored, review->job_uri, &waiting);
-        if (waiting.submitted_ms == 0)
+        if (waiting.submitted_ms == 0 || (review->is_unclaimed && !waiting.is_of_workload))
             return false;
         (void)hf_removals_find(review->removals, review->files, review->store,
                                review->directories[0]);

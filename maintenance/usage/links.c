@@ -139,7 +139,8 @@ static void find_waiting_jobs(struct hf_surveying *s, const struct hf_stored_roo
     char uri[HF_GC_FILES_PATH_MAX];
     struct hf_stored_waiting waiting;
 
-    s->is.waiting = hf_stored_roots_waiting(stored, UINT64_MAX);
+    if (!s->options->is_unclaimed)
+        s->is.waiting = hf_stored_roots_waiting(stored, UINT64_MAX);
     for (size_t i = 0; i < s->is.count; i++) {
         struct hf_survey_directory *d = s->is.directories[i];
         if (d->checkpoint_count > 0 &&
@@ -147,6 +148,7 @@ static void find_waiting_jobs(struct hf_surveying *s, const struct hf_stored_roo
             d->unknown_start =
                 hf_text_or(hf_surveying_text(s, waiting.text), "a workload may start from it");
     }
+    hf_stored_roots_other_workloads(stored, s->is.other_workloads, sizeof s->is.other_workloads);
 }
 
 /* A job has not ended while HA files that no source explains reference it. */
@@ -167,8 +169,7 @@ static enum hf_status keep_unexplained(struct hf_surveying *s, struct hf_error *
     if (status == HF_OK && hf_stored_roots_unread(stored) != NULL)
         hf_surveying_skip(s, hf_stored_roots_unread(stored), true);
     s->is.lost_submission_ms = lost_submission_ms(s);
-    if (!s->options->is_unclaimed)
-        find_waiting_jobs(s, stored);
+    find_waiting_jobs(s, stored);
     s->is.has_gap_files = hf_stored_roots_has_gap_files(stored);
     for (size_t i = 0; status == HF_OK && i < s->job_count; i++) {
         struct hf_survey_directory *d = &s->jobs[i]->is;

@@ -194,7 +194,9 @@ enum hf_status hf_survey_find(const struct hf_survey_options *options, struct hf
 const char *hf_survey_awaited_by(const struct hf_survey *survey,
                                  const struct hf_survey_directory *directory)
 {
-    for (size_t i = 0; survey->waiting.submitted_ms != 0 && i < directory->checkpoint_count; i++) {
+    for (size_t i = 0; directory->unknown_start == NULL && survey->waiting.submitted_ms != 0 &&
+                       i < directory->checkpoint_count;
+         i++) {
         if (directory->checkpoints[i].written_ms <= survey->waiting.submitted_ms)
             return survey->waiting.text;
     }

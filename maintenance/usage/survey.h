@@ -204,6 +204,8 @@ struct hf_survey {
     uint64_t lost_submission_ms;
     /* Zeroed with `is_unclaimed`. */
     struct hf_stored_waiting waiting;
+    /* Of hf_stored_roots_other_workloads. */
+    char other_workloads[4 * HF_ERROR_TEXT_MAX];
     /* HA files from a gap belong to a job that no source lists. */
     bool has_gap_files;
     /* The failure of `check_sources`, which has kept jobs from counting as ended. */

@@ -213,6 +213,7 @@ class RenamedPaths(WithRenamedPaths):
             self.kubernetes.add_workload("deployments", "orders", {"args": [each.replace("PATH", path) for each in arguments],
                                                                    "env": [{"name": "SETTING", "value": setting.replace("PATH", path)}]})
             if has_checkpoint:
+                self.kubernetes.api.resources["deployments", "orders"]["status"] = {"readyReplicas": 1}
                 self.store_job(self.kubernetes, "blue", JOB_A, self.checkpoint(f"{self.cp1}/{JOB_A}", 2))
             self.assert_kept(used, is_kept, case)
 
@@ -248,6 +249,7 @@ class RenamedPaths(WithRenamedPaths):
                 self.resource(path)
             else:
                 self.kubernetes.add_workload("deployments", "orders", {"args": ["standalone-job", "-Dkubernetes.cluster-id=blue", "-s", path]})
+                self.kubernetes.api.resources["deployments", "orders"]["status"] = {"readyReplicas": 1}
             self.expire()
             self.assertIn("2 savepoint(s)", self.expire("--unclaimed").output)
             self.assert_intact(used)

@@ -30,14 +30,14 @@ class UnknownStarts(WithRenamedPaths):
 
     def purge(self):
         self.clock.advance(wall=DAY)
-        return self.holdfast("gc", "purge", "--folder", self.uri(self.storage.root), *self.sources(), "--older-than", "0s", "--yes")
+        return self.holdfast("gc", "purge", "--folder", self.uri(self.storage.root), *self.sources(), "--unclaimed", "--older-than", "0s", "--yes")
 
     def test_it_keeps_all_snapshots_until_the_suggested_option_releases_them(self):
         for storage in STORAGES:
             self.sandbox.reset({}, **storage)
             (checkpoint, _), (savepoint, _) = self.ended(self.cp1, JOB_C), self.savepoints()
             self.standby()
-            suggested = re.search("Deployment default/orders may start .* add (--unrelated [^ .]+)", self.expire().output)
+            suggested = re.search("Deployment default/orders may start .* add (--unrelated [^ .\\n]+)", self.expire().output)
             self.assertEqual((bool(suggested), self.exists(checkpoint, savepoint)), (True, [True, True]), self.explain(str(storage)))
             self.assertNotIn("no effect", self.expire(*suggested[1].split()).output)
             self.assertEqual(self.exists(checkpoint, savepoint), [False, False], self.explain(str(storage)))
@@ -65,7 +65,7 @@ class UnknownStarts(WithRenamedPaths):
             self.assertEqual(self.exists(used, other), [True, case == "root"], self.explain(case))
 
     def test_an_annotation_that_shows_no_directory_here_keeps_everything(self):
-        for annotation, is_kept in (("None", False), ("s3://other/state", False), ("", True), ("savepoints", True), ("s3://other/*/chk", True),
+        for annotation, is_kept in (("None", False), ("unknown://other/state", False), ("s3://missing/state", True), ("", True), ("savepoints", True), ("s3://other/*/chk", True),
                                     ("s3://other/$JOB", True), ("s3://other/a s3://other/b", True), ("/pod/savepoints", True)):
             _, used, _ = self.renamed()
             self.standby(annotation)
@@ -86,16 +86,56 @@ class UnknownStarts(WithRenamedPaths):
             self.expire(*("--unrelated", "default/orders") * (annotation is None))
             self.assert_deleted(used + "/_metadata")
 
-    def test_a_listed_checkpoint_of_its_cluster_ends_the_wait(self):
-        for source, ready, client, is_kept in (("holdfast", 0, "", False), ("kubernetes", 0, "", False), ("zookeeper", 1, "", False),
-                                               ("zookeeper", 0, "", True), ("holdfast", 1, "; flink run a.jar", True)):
+    def test_only_a_running_application_with_a_listed_checkpoint_keeps_nothing(self):
+        cases = ("holdfast", 1, "", False), ("kubernetes", 1, "", False), ("zookeeper", 1, "", False), ("kubernetes", 0, "", True), ("holdfast", 1, "client", True), ("holdfast", 1, "session", True)
+        for (source, ready, role, is_kept), path in itertools.product(cases, ("$(latest.sh)", "/restore")):
             _, used, _ = self.renamed()
-            self.standby(arguments=[*COMPUTED[:2], COMPUTED[2] + client])["status"] = {"readyReplicas": ready}
+            program = {"client": "flink run", "session": "sql-client.sh"}.get(role, "standalone-job.sh")
+            self.standby(arguments=["sh", "-c", f"{program} -Dkubernetes.cluster-id=blue -Dexecution.savepoint.path={path}"])["status"] = {"readyReplicas": ready}
             if source == "holdfast":
                 PluginJob(self, "blue", JOB_A, self.cp1).complete(1)
             else:
                 self.store_job(getattr(self, source), "blue", JOB_A, self.checkpoint(f"{self.cp1}/{JOB_A}", 2))
-            self.assert_kept(used, is_kept, (source, ready, client))
+            self.assert_kept(used, is_kept, (source, ready, role, path))
+
+    def test_unclaimed_overrides_no_workload_and_all_are_named(self):
+        _, used, _ = self.renamed()
+        self.standby()
+        self.kubernetes.add_workload("statefulsets", "billing", {"args": ["standalone-job", "-s", "$(FROM)"]})
+        self.assertIn("StatefulSet default/billing", self.expire("--unclaimed").output)
+        self.expire("--unclaimed", "--unrelated", "default/blue")
+        self.assert_intact(used)
+
+    def test_an_annotation_or_unrelated_releases_the_renamed_path_of_a_resource(self):
+        for annotation in "none", None:
+            path, used, _ = self.renamed()
+            self.resource(path, {"state": "suspended"})["metadata"]["annotations"] = {"holdfast.io/restore-path": annotation} if annotation else {}
+            self.assertEqual(self.expire(*("--unrelated", "default/blue") * (annotation is None)).code, 0, self.explain(""))
+            self.assert_deleted(used + "/_metadata")
+
+    def test_a_mistyped_directory_keeps_everything(self):
+        for storage in STORAGES:
+            self.sandbox.reset({}, **storage)
+            used, _ = self.savepoints()
+            self.standby(self.uri(os.path.dirname(used)[:-1]))
+            self.assertIn("Correct its annotation", self.expire().output)
+            self.assert_intact(used)
+
+    def test_the_forms_of_a_computed_path(self):
+        secret = {"name": "SP", "valueFrom": {"secretKeyRef": {"name": "a", "key": "b"}}}
+        for form in (["--job-classname", "a.B", "-s", "$(SP)"], ["python", "-c", 'post(flink, json={"savepointPath": sp})'],
+                     ["sh", "-c", "latest.sh | xargs standalone-job.sh --fromSavepoint"], ["sh", "-c", "latest.sh | xargs -I{} flink run -s {} a.jar"],
+                     ["sh", "-c", "flink run -s s3://bkt/savepoints/savepoint-* a.jar"], ["flink", "run", "-s", "s3://bkt/savepoints/__NAME__", "a.jar"],
+                     ["sh", "-c", "yq -i '.execution.savepoint.path = strenv(SP)' config.yaml"], "execution: {savepoint: {path: '${SP}'}}", None):
+            self.sandbox.reset({}, in_bucket=True)
+            used, _ = self.savepoints()
+            if form is None:
+                self.kubernetes.add_flink_deployment("blue", True, {"execution.savepoint.path": "${SP}"})
+            else:
+                self.kubernetes.api.store("configmaps", {"metadata": {"name": "conf"}, "data": {"config.yaml": form if isinstance(form, str) else ""}})
+                self.kubernetes.add_workload("deployments", "orders", {"args": [] if isinstance(form, str) else form, "env": [secret]}, [{"name": "conf", "configMap": {"name": "conf"}}])
+            self.expire()
+            self.assertEqual(self.exists(used), [True], self.explain(str(form)))
 
     def test_a_deletion_is_refused(self):
         for annotation in None, self.uri(self.cp1):
@@ -106,8 +146,8 @@ class UnknownStarts(WithRenamedPaths):
             job.suspend()
             self.clock.advance(wall=DAY)
             self.standby(annotation)
-            self.assertEqual(self.holdfast("checkpoints", "delete", checkpoint, "--ended", *self.sources(), "--apply", "--yes").code, 5, self.explain(""))
-            self.assertIn("default/orders", self.holdfast("clusters", "delete", "green", "--with-files", "--kubernetes", "--yes").output)
+            self.assertEqual(self.holdfast("checkpoints", "delete", checkpoint, "--ended", "--unclaimed", *self.sources(), "--apply", "--yes").code, 5, self.explain(""))
+            self.assertIn("default/orders", self.holdfast("clusters", "delete", "green", "--with-files", "--unclaimed", "--kubernetes", "--yes").output)
             self.assertEqual(self.exists(checkpoint, retained), [True, True], self.explain(str(annotation)))
 
     def test_a_purge_keeps_a_trashed_checkpoint_and_its_shared_files(self):
@@ -119,7 +159,7 @@ class UnknownStarts(WithRenamedPaths):
                 self.expire()
                 self.assert_deleted(shared)
             self.standby(self.uri(self.cp1) if is_annotated else None)
-            self.expire()
+            self.expire("--unclaimed")
             self.assertEqual(self.purge().code, 8, self.explain(""))
             names = [os.path.basename(path) for path in self.storage.snapshot()]
             self.assertTrue({"_metadata", os.path.basename(shared)} <= set(names), self.explain(f"{storage}, {is_annotated}, {is_swept}"))
@@ -141,4 +181,4 @@ class UnknownStarts(WithRenamedPaths):
             self.prepare("checkpoints", "mirror", self.uri(self.cp2), "file:" + mirror, "--keep", "1", *self.sources())
         point, = Path(mirror).rglob("_metadata")
         self.clock.advance(wall=DAY)
-        self.assertEqual(self.holdfast("checkpoints", "delete", str(point.parent.parent), "--ended", *self.sources(), "--apply", "--yes").code, 5, self.explain(""))
+        self.assertEqual(self.holdfast("checkpoints", "delete", str(point.parent.parent), "--ended", "--unclaimed", *self.sources(), "--apply", "--yes").code, 5, self.explain(""))

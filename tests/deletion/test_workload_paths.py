@@ -55,7 +55,7 @@ class WorkloadPaths(WithRenamedPaths):
 
     def test_a_relative_restore_path_keeps_nothing_once_its_job_has_a_checkpoint(self):
         _, used, _ = self.renamed()
-        self.workload(["standalone-job", "-Dkubernetes.cluster-id=blue", "-s", "restore"])
+        self.workload(["standalone-job", "-Dkubernetes.cluster-id=blue", "-s", "restore"])["status"] = {"readyReplicas": 1}
         PluginJob(self, "blue", JOB_A, self.cp1).complete(1)
         self.assertEqual(self.expire().code, 0, self.explain(""))
         self.assert_deleted(used + "/_metadata")
@@ -69,7 +69,7 @@ class WorkloadPaths(WithRenamedPaths):
                      (["standalone-job"], {"FLINK_CFG_EXECUTION_SAVEPOINT_PATH": "", "OTHER": "a", "FROM_SAVEPOINT": "yes"}, False),
                      (["sh", "-c", 'flink run -s "" orders.jar'], {}, False),
                      (["sh", "-c", 'OPTION="--fromSavepoint"\nfi\necho "no --fromSavepoint given"\ngrep execution.savepoint.path config.yaml'], {}, False),
-                     (["python", "-c", 'savepointPath = options.path\nconf = {"execution.savepoint.path": savepoint}'], {}, False),
+                     (["python", "-c", 'savepointPath = options.path\nconf = {"execution.savepoint.path": savepoint}'], {}, True),
                      (["sh", "-c", 'if [ -n "$FROM" ]; then flink run -s "$FROM" /opt/orders; fi; flink run -s "" /opt/a.jar'], {"FROM": ""}, False),
                      (["sh", "-c", 'if [ -n "$FROM" ]; then A="--fromSavepoint $FROM"; fi; standalone-job.sh -Dexecution.savepoint.path=$FROM a'], {"FROM": ""}, False),
                      (["sh", "-c", 'flink run -m $(curl -s consul/jm) "$JOB_JAR" -s earliest || echo "flink run -s /path/to/savepoint"'], {}, False),
