@@ -178,23 +178,22 @@ static void exclude_later_jobs(const struct advising *a, const char *directory)
     if (a->job->is_unfinished || ended_ms == 0 || strstr(directory, a->history.job) != NULL)
         return;
     const json_int_t since_ms = takeover_ms(a, directory);
-    if (since_ms == 0 || hf_checkpoints_list(a->inventory->places, directory, "chk-", found,
-                                             &ignored, &ignored) != HF_OK)
+    if (hf_checkpoints_list(a->inventory->places, directory, "chk-", found, &ignored, &ignored) !=
+        HF_OK)
         return;
     json_array_foreach(found, i, each)
     {
         const char *path = hf_json_text(each, "path");
-        if (hf_candidate_time(each) < since_ms)
-            continue;
-        json_array_append_new(a->history.foreign, json_string(path));
+        if (since_ms != 0 && hf_candidate_time(each) >= since_ms)
+            json_array_append_new(a->history.foreign, json_string(path));
         for (size_t k = 0; hf_candidate_time(each) > ended_ms + HF_NEWEST_SAME_TIME_MS &&
                            k < json_array_size(a->history.recorded);
              k++) {
             json_t *recorded = json_array_get(a->history.recorded, k);
             if (hf_is_same_directory(hf_json_text(recorded, "path"), path))
-                json_object_set_new(
-                    recorded, "doubt",
-                    json_string("it was written after another job had taken over the directory"));
+                json_object_set_new(recorded, "doubt",
+                                    json_string("it was written after the job had ended, so it is "
+                                                "of a later job in the same directory"));
         }
     }
 }
@@ -440,8 +439,11 @@ static void check_end(const struct advising *a)
     const json_t *run = a->job->run;
     const json_t *last = json_object_get(run, "last_checkpoint");
     const char *origin = hf_json_text(chosen, "origin");
-    const bool is_late =
-        hf_candidate_time(chosen) > hf_json_int(run, "ended_at") + HF_NEWEST_TOLERANCE_MS;
+    /* Any job can take over a directory without a job ID, and within seconds. */
+    const json_int_t tolerance_ms = strstr(a->out->directory, a->history.job) != NULL
+                                        ? HF_NEWEST_TOLERANCE_MS
+                                        : HF_NEWEST_SAME_TIME_MS;
+    const bool is_late = hf_candidate_time(chosen) > hf_json_int(run, "ended_at") + tolerance_ms;
     struct hf_error why = {0};
 
     if (a->job->cluster == NULL || a->job->is_unfinished || !hf_run_record_has_ended(run) ||

@@ -904,6 +904,17 @@ class JobsFromMirrors(MirrorScenario):
         for line in ("recover", JOB_A, "--folder", self.uri(self.to)), ("recover", self.uri(self.to), JOB_A), ("recover", self.uri(self.to), JOB_A[:8]):
             self.assertRegex(self.holdfast(*line).output, "-s [^ ]*Z-4-", self.explain(""))
 
+    def test_recover_does_not_offer_the_checkpoint_of_an_unlisted_later_job(self):
+        for number in 1, 2:
+            self.reset()
+            job = PluginJob(self, "blue", JOB_A, self.cp1, subdirectory=False)
+            self.mirror_checkpoints_of(job, 1, 2)
+            job.cancel()
+            shutil.rmtree(self.cp1)
+            self.clock.advance(wall=10)
+            self.complete(number, job=self.cp1)
+            self.assertNotEqual(self.holdfast("recover", JOB_A, "-q").code, 0, self.explain(str(number)))
+
     def test_the_restore_points_of_a_predecessor_are_not_deleted_unnoticed(self):
         self.replace_job()
         for cluster in "green", "blue":
