@@ -89,6 +89,7 @@ struct hf_kube_list {
     const char *name;     /* only objects with this valid name; NULL: all. Not for files. */
     unsigned page;        /* objects of a page; 0: HF_KUBE_PAGE_DEFAULT */
     bool metadata_only;   /* metadata without spec and data, where the server can do that */
+    bool may_be_partial;  /* saved files need not show that they have all objects */
     void *arg;
     /* Called for each object, which is borrowed for the call. HF_NO_MEMORY and HF_LIMIT end the
      * list. Return no other failure: HF_TOO_LARGE and HF_GONE would be taken for answers of the

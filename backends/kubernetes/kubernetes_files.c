@@ -473,7 +473,8 @@ enum hf_status hf_kube_files_list(struct hf_kube_files *f, struct hf_kube_list *
     if (status != HF_OK)
         return status;
     bool is_openshift = strcmp(place.kind->resource, "deploymentconfigs") == 0 && f->is_openshift;
-    if (strcmp(place.kind->resource, "configmaps") == 0 || (place.kind->is_extra && !is_openshift))
+    if (list->may_be_partial || strcmp(place.kind->resource, "configmaps") == 0 ||
+        (place.kind->is_extra && !is_openshift))
         return HF_OK;
     return hf_kube_files_prove(f, place.kind->resource, place.namespace_, err);
 }

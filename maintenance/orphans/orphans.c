@@ -319,7 +319,7 @@ static enum hf_status observe_kubernetes(const struct hf_orphans *o, const struc
             .files = pass->files,
             .now_ms = o->files != NULL ? hf_kube_files_saved_ms(o->files) : hf_clock_wall_ms(),
             .skips_owners = pass->skips_owners,
-            .reads_other_namespaces = s->reads_other_namespaces && o->files == NULL,
+            .reads_other_namespaces = s->reads_other_namespaces,
         };
         struct hf_observation seen = {0};
         status = hf_flink_kubernetes_observe(o->kube, &options, &seen, err);

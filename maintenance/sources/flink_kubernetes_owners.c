@@ -307,19 +307,6 @@ static void owners_doubt(struct observer *o, struct owners *owners, const struct
         owners->status = HF_NO_MEMORY;
 }
 
-/* True when its owner is known without the settings: a person has named the cluster in an
- * annotation, or Flink or its operator made it, whose labels were compared already. */
-static bool is_labelled(struct observer *o, struct owners *owners, const struct candidate *c)
-{
-    const char *said =
-        hf_json_text(json_object_get(c->meta, "annotations"), "holdfast.io/cluster-id");
-    const char *type = hf_json_text(c->pod.labels, "type");
-
-    owners_take_id(o, owners, c->pod.namespace_, said);
-    return said[0] != '\0' || strcmp(type, "flink-native-kubernetes") == 0 ||
-           strcmp(type, "flink-standalone-kubernetes") == 0;
-}
-
 /* Flink's Kubernetes HA uses the namespace "default" unless an option names another, wherever the pod runs. Writes "" if
  * neither applies. False: no memory. */
 static bool ha_namespace(struct observer *o, const struct hf_flink_pod *pod,
@@ -335,6 +322,37 @@ static bool ha_namespace(struct observer *o, const struct hf_flink_pod *pod,
     if (strcasecmp(type, "kubernetes") == 0 || strstr(type, ".KubernetesHaServicesFactory") != NULL)
         hf_text_copy(out, HF_KUBE_NAMESPACE_MAX + 1, "default");
     return ok;
+}
+
+/* Adds the cluster with this ID in the pod's namespace, and in the one that its settings name. An unknown one can be any. */
+static void owners_take_configured(struct observer *o, struct owners *owners,
+                                   const struct candidate *c, const char *id)
+{
+    char configured[HF_KUBE_NAMESPACE_MAX + 1] = "";
+
+    owners_take_id(o, owners, c->pod.namespace_, id);
+    if (o->any_namespace || o->namespace_ != NULL || id[0] == '\0')
+        return;
+    if (!ha_namespace(o, &c->pod, configured))
+        owners->status = HF_NO_MEMORY;
+    else if (hf_kube_is_namespace(configured))
+        owners_take_id(o, owners, configured, id);
+    for (size_t i = 0; c->rests && strchr(configured, '$') != NULL && i < o->out->count; i++) {
+        if (strcmp(o->out->clusters[i]->cluster.id, id) == 0)
+            owners_take(owners, o->out->clusters[i]);
+    }
+}
+
+/* Whether an annotation or the labels of Flink and its operator identify the cluster. The caller has compared the labels. */
+static bool is_labelled(struct observer *o, struct owners *owners, const struct candidate *c)
+{
+    const char *said =
+        hf_json_text(json_object_get(c->meta, "annotations"), "holdfast.io/cluster-id");
+    const char *type = hf_json_text(c->pod.labels, "type");
+
+    owners_take_configured(o, owners, c, said);
+    return said[0] != '\0' || strcmp(type, "flink-native-kubernetes") == 0 ||
+           strcmp(type, "flink-standalone-kubernetes") == 0;
 }
 
 /* Looks for cluster-ids in the settings. That may cost calls, so it is done only for what looks
@@ -360,16 +378,7 @@ static void owners_by_settings(struct observer *o, struct owners *owners, const 
         owners->status = HF_NO_MEMORY;
         return;
     }
-    char configured[HF_KUBE_NAMESPACE_MAX + 1] = "";
-    if (!o->any_namespace && o->namespace_ == NULL && json_array_size(ids.ids) > 0 &&
-        !ha_namespace(o, &c->pod, configured))
-        owners->status = HF_NO_MEMORY;
-    json_array_foreach(ids.ids, i, id)
-    {
-        owners_take_id(o, owners, c->pod.namespace_, json_string_value(id));
-        if (configured[0] != '\0')
-            owners_take_id(o, owners, configured, json_string_value(id));
-    }
+    json_array_foreach(ids.ids, i, id) owners_take_configured(o, owners, c, json_string_value(id));
     json_decref(ids.ids);
     if ((may_be_custom || (c->rests && manages)) && component != HF_EV_TASK_MANAGER &&
         ids.unread[0] != '\0' && (ids.has_unknown || (owners->count == 0 && !ids.is_known)))
@@ -774,7 +783,8 @@ static enum hf_status kind_list(struct hf_kube_client *client, const struct kind
 static void owners_list(struct observer *o, const struct kind *kind,
                         const struct hf_workload_kind *optional)
 {
-    struct hf_kube_list list = {.visit = kind->visit, .arg = o};
+    struct hf_kube_list list = {
+        .visit = kind->visit, .arg = o, .may_be_partial = o->listed != NULL};
     struct hf_error err = {0};
 
     o->kind = kind;

@@ -348,9 +348,11 @@ static void take_variable(struct reading *r, const json_t *variable)
             field_of(r->pod, hf_json_text(json_object_get(from, "fieldRef"), "fieldPath")));
         /* Only these two names can hold a cluster-id. Other Secrets are keys and passwords. */
         if (secret != NULL && (strcmp(name, "FLINK_PROPERTIES") == 0 ||
-                               hf_flink_setting_is_called(name, "clusterid")))
+                               hf_flink_setting_is_called(name, "clusterid"))) {
             note_unread(r, "%.100s is in Secret %.100s, which is not read", name,
                         hf_json_text(secret, "name"));
+            r->out->has_unknown |= r->reads_maps;
+        }
     }
 }
 
@@ -566,7 +568,7 @@ bool hf_flink_settings_value(struct hf_flink_settings *settings, const struct hf
 
     if (files == NULL || !hf_flink_settings_option(settings, pod, &option))
         return false;
-    hf_text_copy(out, size, option.value);
+    hf_text_copy(out, size, option.is_set ? hf_text_or(option.value, "$") : "");
     json_object_foreach(option.is_set ? NULL : files, name, text)
     {
         struct hf_flink_conf conf = {0};

@@ -26,7 +26,7 @@ enum { HF_FLINK_UNREAD_MAX = 255 }; /* bytes of the note */
 struct hf_flink_ids {
     json_t *ids;   /* array of texts; the caller's to release */
     bool is_known; /* an id stood under a key of Flink's own: it has no other one */
-    /* Another ID under such a key has an unknown variable, and may override the known one. */
+    /* An unknown variable or a Secret may override the known one. */
     bool has_unknown;
     /* Names the first setting that could not be read; "": all were read. That setting may hold
      * another id, unless is_known. */
@@ -65,7 +65,7 @@ struct hf_flink_pod_option {
 HF_MUST_USE bool hf_flink_settings_option(struct hf_flink_settings *settings,
                                           const struct hf_flink_pod *pod,
                                           struct hf_flink_pod_option *option);
-/* Writes the value of one of Flink's options, also from its configuration files. "": it is not set, or unknown. False: no memory. */
+/* Writes the value of one of Flink's options, also from its configuration files. "": it is not set. An unknown value contains "$". False: no memory. */
 HF_MUST_USE bool hf_flink_settings_value(struct hf_flink_settings *settings,
                                          const struct hf_flink_pod *pod, const char *key, char *out,
                                          size_t size);

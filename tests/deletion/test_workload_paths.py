@@ -219,17 +219,24 @@ class WorkloadPaths(WithRenamedPaths):
             self.assertEqual(self.clean_orphan().code, 5 if is_kept else 0, self.explain(f"{plural}, {owner}"))
 
     def test_a_workload_in_another_namespace_owns_the_cluster_that_it_configures(self):
-        for option, is_kept in ("-Dkubernetes.namespace=default", True), ("-Dhigh-availability.type=kubernetes", True), ("-Dkubernetes.namespace=empty", False):
+        for option, is_kept in ("-Dkubernetes.namespace=default", True), ("-Dhigh-availability.type=kubernetes", True), ("-Dkubernetes.namespace=$(NS)", True), ("-Dkubernetes.namespace=empty", False):
             self.renamed()
             self.start("kubernetes", self.cp2)
             self.workload(["standalone-job", "-Dkubernetes.cluster-id=blue", option])["metadata"]["namespace"] = "empty"
             self.assertEqual(self.clean_orphan().code, 5 if is_kept else 0, self.explain(option))
 
+    def test_an_annotation_names_the_cluster_in_the_configured_namespace(self):
+        self.start("kubernetes", self.cp2)
+        self.workload(["standalone-job", "-Dkubernetes.namespace=default"])["metadata"].update(namespace="empty", annotations={"holdfast.io/cluster-id": "blue"})
+        self.assertEqual(self.clean_orphan().code, 5, self.explain(""))
+
     def test_a_cluster_id_from_a_secret_overrides_that_of_the_configuration_file(self):
         self.start("kubernetes", self.cp2)
         self.kubernetes.api.store("configmaps", {"metadata": {"name": "conf"}, "data": {"config.yaml": "kubernetes.cluster-id: example"}})
-        self.kubernetes.add_workload("deployments", "orders", {"args": ["standalone-job", "-Dkubernetes.cluster-id=$(ID)"]}, [{"name": "conf", "configMap": {"name": "conf"}}])
-        self.assertEqual(self.clean_orphan().code, 5, self.explain(""))
+        for container in ({"args": ["standalone-job", "-Dkubernetes.cluster-id=$(ID)"]},
+                          {"args": ["standalone-job"], "env": [{"name": "FLINK_PROPERTIES", "valueFrom": {"secretKeyRef": {"name": "a", "key": "b"}}}]}):
+            self.kubernetes.add_workload("deployments", "orders", container, [{"name": "conf", "configMap": {"name": "conf"}}])
+            self.assertEqual(self.clean_orphan().code, 5, self.explain(str(container)))
 
     def test_a_chore_or_an_older_role_does_not_keep_an_orphan(self):
         self.start("kubernetes", self.cp2)

@@ -70,7 +70,10 @@ class Files(Base):
     def test_reported_situations_have_their_verdicts(self) -> None:
         settings = thing("ConfigMap", "conf", data=FLAT)
         named = {"name": "conf", "key": "FLINK_PROPERTIES"}
+        elsewhere = workload(args=["standalone-job", "-Dkubernetes.cluster-id=app", "-Dkubernetes.namespace=flink"])
+        elsewhere["metadata"]["namespace"] = "other"
         rows: list[tuple[str, list[Json], str]] = [
+            ("the owner is in another namespace", [elsewhere], "suspended"),
             ("nothing is left but the metadata", [], REVIVED),
             ("settings are mounted, scaled to zero", [settings, workload(spec=mounted("conf"))], "suspended"),
             ("nested settings", [thing("ConfigMap", "conf", data=NESTED), workload(spec=mounted("conf"))], "suspended"),
