@@ -156,8 +156,8 @@ static void mark_unrelated(const struct hf_cli *cli, struct hf_roots *roots)
     for (size_t i = 0; i < roots->count; i++) {
         struct hf_root *root = &roots->at[i];
         for (size_t k = 0; root->cluster[0] != '\0' && k < cli->opt.unrelated.count; k++)
-            root->is_unrelated =
-                root->is_unrelated || strcmp(root->cluster, cli->opt.unrelated.at[k]) == 0;
+            root->is_unrelated = root->is_unrelated || strcmp(hf_root_unrelated_name(root),
+                                                              cli->opt.unrelated.at[k]) == 0;
     }
 }
 
@@ -184,7 +184,7 @@ void hf_cli_check_unrelated(const struct hf_cli *cli, const struct hf_roots *roo
     for (size_t k = 0; k < cli->opt.unrelated.count; k++) {
         const char *cluster = cli->opt.unrelated.at[k];
         size_t i = 0;
-        while (i < roots->count && strcmp(roots->at[i].cluster, cluster) != 0)
+        while (i < roots->count && strcmp(hf_root_unrelated_name(&roots->at[i]), cluster) != 0)
             i++;
         if (i == roots->count && !is_active_application(cli, cluster))
             hf_cli_warn(

@@ -24,7 +24,8 @@ struct hf_listed_starts {
     struct unknown_start {
         const struct hf_root *root;
         struct hf_location directory;
-        bool is_empty;
+        /* The result of listing it. HF_NOT_FOUND: it is empty or missing. */
+        enum hf_status listing;
     } * unknown;
     size_t unknown_count;
 };
@@ -274,8 +275,8 @@ static enum hf_status stop_at_entry(void *arg, const struct hf_gc_entry *entry)
     return entry->path[0] != '\0' ? HF_EXISTS : HF_OK;
 }
 
-/* As after a typing error. A directory that cannot be listed is usually on another team's storage. */
-static bool is_empty(const struct hf_listed_starts *s, const struct hf_location *directory)
+static enum hf_status list_directory(const struct hf_listed_starts *s,
+                                     const struct hf_location *directory)
 {
     char path[HF_GC_FILES_PATH_MAX];
     struct hf_gc_files *files;
@@ -284,10 +285,18 @@ static bool is_empty(const struct hf_listed_starts *s, const struct hf_location 
     if ((directory->spelled[0] == '/' && !directory->is_visible) ||
         hf_files_by_uri_find(s->options.storages, directory->resolved, &files, path, &ignored) !=
             HF_OK)
-        return false;
+        return HF_INVALID;
     const enum hf_status status =
         files->ops->list(files, path, false, stop_at_entry, NULL, &ignored);
-    return status == HF_OK || status == HF_NOT_FOUND;
+    return status == HF_OK ? HF_NOT_FOUND : status;
+}
+
+/* A missing bucket is HF_UNAVAILABLE. Any other failure usually means that the directory is on another team's storage. */
+static bool may_be_mistyped(const struct unknown_start *start, const char *uri)
+{
+    return start->listing == HF_NOT_FOUND ||
+           (start->listing == HF_UNAVAILABLE && hf_uri_is_remote(uri) &&
+            hf_uri_is_remote(start->directory.spelled));
 }
 
 /* False: no memory. */
@@ -307,7 +316,7 @@ static bool find_unknown(struct hf_listed_starts *s)
         start->root = root;
         /* Without a location, the root covers every directory. */
         if (root->lender[0] != '\0' && hf_location_init(&start->directory, root->lender))
-            start->is_empty = is_empty(s, &start->directory);
+            start->listing = list_directory(s, &start->directory);
     }
     reading_end(&reading);
     return s->unknown != NULL;
@@ -332,7 +341,8 @@ struct hf_unknown_start hf_listed_starts_unknown(struct hf_listed_starts *s, con
         const struct unknown_start *start = &s->unknown[i];
         if (start->directory.spelled == NULL || hf_location_may_be_below(uri, &start->directory))
             return (struct hf_unknown_start){.root = start->root};
-        if (start->is_empty || may_be_renamed(&start->directory, hf_uri_local_path(uri)))
+        if (may_be_mistyped(start, uri) ||
+            may_be_renamed(&start->directory, hf_uri_local_path(uri)))
             return (struct hf_unknown_start){start->root, .is_doubtful = true};
     }
     return (struct hf_unknown_start){0};

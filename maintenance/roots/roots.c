@@ -51,6 +51,13 @@ bool hf_root_is_of_resource(const struct hf_root *root)
     return root->kind == HF_ROOT_CHECKPOINT && strcmp(root->source, "kubernetes") == 0;
 }
 
+const char *hf_root_unrelated_name(const struct hf_root *root)
+{
+    const char *blank = strchr(root->workload, ' ');
+
+    return blank != NULL ? blank + 1 : root->cluster;
+}
+
 static const char *last_name(const char *cluster)
 {
     const char *slash = strrchr(cluster, '/');

@@ -120,6 +120,8 @@ static inline bool hf_root_has_checkpoint(const struct hf_root *root)
 
 /* Whether a resource on Kubernetes declares the path, which it may do long after its job has started. */
 bool hf_root_is_of_resource(const struct hf_root *root);
+/* The name by which --unrelated selects the root: "namespace/name" of its `workload`, or else its cluster. */
+const char *hf_root_unrelated_name(const struct hf_root *root);
 /* Whether `other` is of the job that `root` is about. */
 bool hf_root_shares_job(const struct hf_root *root, const struct hf_root *other);
 

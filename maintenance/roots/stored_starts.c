@@ -257,7 +257,7 @@ bool hf_stored_roots_unknown_start(const struct hf_stored_roots *stored, const c
                  "annotation " HF_RESTORE_PATH_ANNOTATION,
                  directory);
     snprintf(out->text, sizeof out->text, "%.120s %.250s, or add --unrelated %.110s",
-             start.root->workload, cause, start.root->cluster);
+             start.root->workload, cause, hf_root_unrelated_name(start.root));
     out->submitted_ms = UINT64_MAX;
     out->is_of_workload = true;
     return true;

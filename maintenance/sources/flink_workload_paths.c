@@ -78,15 +78,51 @@ static void take_arguments(struct hf_restore_words *s, const json_t *containers)
     }
 }
 
-/* TaskManagers often have the JobManager's environment and scripts. */
-static bool is_task_manager(const struct hf_flink_pod *pod)
+/* Whether a word of a container's command line, without its directory, is one of `words`, which ends with NULL. */
+static bool has_command_word(const json_t *container, const char *const *words)
 {
-    const json_t *containers = json_object_get(pod->spec, "containers");
-    const json_t *first = json_array_get(json_object_get(json_array_get(containers, 0), "args"), 0);
+    static const char *const lists[] = {"command", "args"};
+    static const char separators[] = " \t\r\n'\";/";
+    const json_t *argument;
+    size_t i;
 
-    return strcmp(hf_json_text(pod->labels, "component"), "taskmanager") == 0 ||
-           (json_array_size(containers) == 1 &&
-            strcmp(hf_text_or(json_string_value(first), ""), "taskmanager") == 0);
+    for (size_t list = 0; list < HF_COUNT_OF(lists); list++) {
+        json_array_foreach(json_object_get(container, lists[list]), i, argument)
+        {
+            const char *text = hf_text_or(json_string_value(argument), "");
+            for (size_t size; *(text += strspn(text, separators)) != '\0'; text += size) {
+                size = strcspn(text, separators);
+                for (const char *const *word = words; *word != NULL && text[size] != '/'; word++) {
+                    if (strlen(*word) == size && strncmp(text, *word, size) == 0)
+                        return true;
+                }
+            }
+        }
+    }
+    return false;
+}
+
+/* A TaskManager, a history server or a cleanup often has the JobManager's configuration, but starts no job. */
+static bool is_bystander(const struct hf_flink_pod *pod)
+{
+    static const char *const bystanders[] = {"taskmanager",      "taskmanager.sh", "history-server",
+                                             "historyserver.sh", "prune",          NULL};
+    static const char *const starters[] = {
+        "jobmanager", "jobmanager.sh",   "standalone-job", "standalone-job.sh",
+        "run",        "run-application", "sql-client.sh",  NULL};
+    const json_t *container;
+    bool is_found = false;
+    size_t i;
+
+    if (strcmp(hf_json_text(pod->labels, "component"), "taskmanager") == 0)
+        return true;
+    json_array_foreach(json_object_get(pod->spec, "containers"), i, container)
+    {
+        if (has_command_word(container, starters))
+            return false;
+        is_found |= has_command_word(container, bystanders);
+    }
+    return is_found;
 }
 
 /* A workload, a pod, or a resource of the operator. */
@@ -209,10 +245,11 @@ static bool visit_paths(struct hf_workload_reader *r, struct object *o)
                                      .is_submitted = is_submitted,
                                      .runs_application = o->is_running && !is_submitted &&
                                                          (o->is_resource || s.has_application)};
+    const bool starts_no_job = !o->is_resource && is_bystander(pod);
     r->is_annotated = o->annotation != NULL;
     if (r->is_annotated) {
         report_annotation(r, o, found);
-    } else if (s.has_unknown_path && !o->has_unknown_path && !is_task_manager(pod)) {
+    } else if (s.has_unknown_path && !o->has_unknown_path && !starts_no_job) {
         o->has_unknown_path = true;
         report(r, o, found);
     }
@@ -220,7 +257,7 @@ static bool visit_paths(struct hf_workload_reader *r, struct object *o)
     json_object_foreach(paths, found.path, is_renamed)
     {
         found.is_renamed = json_is_true(is_renamed);
-        found.is_overridden = found.is_renamed && (r->is_annotated || is_task_manager(pod));
+        found.is_overridden = found.is_renamed && (r->is_annotated || starts_no_job);
         report(r, o, found);
     }
     return is_read && !s.has_failed;

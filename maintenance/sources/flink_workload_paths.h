@@ -14,7 +14,7 @@ struct hf_workload_path {
     const char *directory;
     /* Flink gives no snapshot this name. */
     bool is_renamed;
-    /* The annotation states the restore path, or the workload is a TaskManager, so the path stands for no other snapshot. */
+    /* The annotation states the restore path, or the workload starts no job, so the path stands for no other snapshot. */
     bool is_overridden;
     /* A client submits the job to a cluster that may have other jobs. */
     bool is_submitted;

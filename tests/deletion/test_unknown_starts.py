@@ -101,9 +101,9 @@ class UnknownStarts(WithRenamedPaths):
     def test_unclaimed_overrides_no_workload_and_all_are_named(self):
         _, used, _ = self.renamed()
         self.standby()
-        self.kubernetes.add_workload("statefulsets", "billing", {"args": ["standalone-job", "-s", "$(FROM)"]})
+        self.kubernetes.add_workload("statefulsets", "billing", {"args": ["standalone-job", "-Dkubernetes.cluster-id=blue", "-s", "$(FROM)"]})
         self.assertIn("StatefulSet default/billing", self.expire("--unclaimed").output)
-        self.expire("--unclaimed", "--unrelated", "default/blue")
+        self.expire("--unclaimed", "--unrelated", "default/orders")
         self.assert_intact(used)
 
     def test_an_annotation_or_unrelated_releases_the_renamed_path_of_a_resource(self):
@@ -112,6 +112,15 @@ class UnknownStarts(WithRenamedPaths):
             self.resource(path, {"state": "suspended"})["metadata"]["annotations"] = {"holdfast.io/restore-path": annotation} if annotation else {}
             self.assertEqual(self.expire(*("--unrelated", "default/blue") * (annotation is None)).code, 0, self.explain(""))
             self.assert_deleted(used + "/_metadata")
+
+    def test_a_workload_that_only_shares_the_configuration_keeps_nothing(self):
+        for arguments, is_kept in ((["bash", "-c", "exec /docker-entrypoint.sh taskmanager"], False), (["/opt/flink/bin/taskmanager.sh", "start-foreground"], False),
+                                   (["history-server"], False), (["holdfast", "prune", "--flink-conf", "/conf"], False),
+                                   (["/start.sh", "-Dtaskmanager.numberOfTaskSlots=2", "/data/taskmanager/x"], True), (["sh", "-c", "taskmanager.sh start; standalone-job.sh start"], True)):
+            _, used, _ = self.renamed()
+            self.kubernetes.api.store("configmaps", {"metadata": {"name": "conf"}, "data": {"config.yaml": "execution.savepoint.path: ${SP}"}})
+            self.kubernetes.add_workload("deployments", "orders", {"args": arguments}, [{"name": "conf", "configMap": {"name": "conf"}}])
+            self.assert_kept(used, is_kept, arguments)
 
     def test_a_mistyped_directory_keeps_everything(self):
         for storage in STORAGES:
