@@ -28,9 +28,10 @@ class WorkloadPaths(WithRenamedPaths):
         return self.kubernetes.api.resources[plural, "orders"]
 
     def clean_orphan(self):
-        self.holdfast("orphans", "list", *self.kubernetes.options)
+        """Both scans cover only the cluster's namespace."""
+        self.holdfast("orphans", "list", "--kubernetes", "-n", "default")
         self.clock.advance(wall=DAY)
-        return self.holdfast("orphans", "clean", "default/blue", *self.kubernetes.options, "--yes")
+        return self.holdfast("orphans", "clean", "default/blue", "--kubernetes", "--yes")
 
     def sweep_after(self, seconds):
         self.storage.snapshot()
