@@ -308,7 +308,7 @@ static bool find_unknown(struct hf_listed_starts *s)
                      ? hf_calloc(s->roots.count + 1, sizeof *s->unknown)
                      : NULL;
     for (size_t i = 0; s->unknown != NULL && i < 2 * s->roots.count; i++) {
-        const struct hf_root *root = &s->roots.at[i % s->roots.count];
+        const struct hf_root *root = &s->roots.at[i < s->roots.count ? i : i - s->roots.count];
         if (root->workload[0] == '\0' || (root->lender[0] != '\0') != (i >= s->roots.count) ||
             !may_wait(s, &reading.reader, root, ""))
             continue;
