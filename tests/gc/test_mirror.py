@@ -190,7 +190,8 @@ class Mirrors(Base):
         job, = self.mirror()
         self.assertEqual((job["files_copied"], job["files_reused"], self.numbers()), (0, 1, [6, 7]))
         written = json.loads(self.points()[1].with_suffix(".json").read_text())
-        self.assertEqual((written.keys(), written["files"], written["job"]), ({*record, "source", "uri", "metadata_size"}, {name: 10}, {**names, "directory": str(self.job), "operators": "a31e272015f12c43"}))
+        self.assertEqual((written.keys(), written["files"], written["job"]),
+                         ({*record, "source", "uri", "metadata_size"}, {name: 10}, {**names, "directory": str(self.job), "operators": "a31e272015f12c43"}))
         text = self.cli("checkpoints", "restore-advice", "--folder", self.to)
         self.assertRegex(text, f"kubectl patch flinkdeployment orders -n flink .*{self.points()[1]}")
         self.assertNotIn("\x1b", text)
