@@ -122,7 +122,9 @@ static bool has_expired(const struct hf_mirror_series *s, size_t index,
                !hf_mirror_is_last_of_replaced_job(s, index);
     case HF_POINT_UNUSABLE:
         return newer->newest != NULL && newer->checkpoints >= retention->count &&
-               !is_kept_for_period(s, index, retention, newer);
+               !is_kept_for_period(s, index, retention, newer) &&
+               (!hf_mirror_is_last_of_replaced_job(s, index) ||
+                HF_MUTANT(mirror_forgets_archived_job));
     case HF_POINT_PENDING:
         return newer->newest != NULL || ++newer->attempts > ATTEMPTS_KEPT;
     case HF_POINT_DAMAGED:

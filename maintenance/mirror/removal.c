@@ -3,6 +3,7 @@
 #include "backends/common/json_buf.h"
 #include "base/text.h"
 #include "base/memory.h"
+#include "base/mutant.h"
 #include "base/uri.h"
 #include "maintenance/mirror/keep_notes.h"
 #include "maintenance/mirror/replaced_jobs.h"
@@ -224,6 +225,24 @@ static struct hf_mirror_search *search_source(struct hf_mirror_removal *r,
     return NULL;
 }
 
+/* An unknown restore path is in the roots, so this check needs no search of the storage. */
+static void check_workloads(struct hf_mirror_removal *r, const struct hf_mirror_series *s,
+                            struct hf_file_set *set)
+{
+    struct hf_stored_roots *stored =
+        hf_stored_roots_new(&(struct hf_stored_options){.storages = &r->others, .cache = r->cache});
+    struct hf_stored_waiting waiting = {0};
+
+    if (stored == NULL) {
+        hf_file_set_keep(set, HF_NO_MEMORY, "out of memory");
+        return;
+    }
+    hf_stored_roots_explain(stored, &r->loaded);
+    if (s->point_count > 0 && hf_stored_roots_unknown_start(stored, s->uri, &waiting))
+        hf_file_set_keep(set, HF_CONFLICT, "%s", waiting.text);
+    hf_stored_roots_free(stored);
+}
+
 static enum hf_status check_files(struct hf_mirror_removal *r, const struct hf_mirror_series *s,
                                   struct hf_file_set *set, struct hf_error *err)
 {
@@ -270,6 +289,8 @@ static enum hf_status check_files(struct hf_mirror_removal *r, const struct hf_m
                                            &lost) != HF_OK)
             hf_file_set_keep(set, HF_CONFLICT, "%s", lost.text);
     }
+    if (search == NULL && set->why.status == HF_OK && !HF_MUTANT(removal_needs_a_search))
+        check_workloads(r, s, set);
     const char *gap =
         hf_text_or(hf_recheck_not_checked(&r->deleter.recheck),
                    search != NULL ? hf_stored_roots_extent(search->stored)->left_out : "");

@@ -42,9 +42,9 @@ static bool is_first_assumed(const struct hf_mirror_series *series, size_t index
     return true;
 }
 
-static bool lacks_job_directory(const struct hf_mirror_point *point)
+static bool lacks_job_directory(const json_t *names)
 {
-    const char *directory = hf_json_text(json_object_get(point->record, "job"), "directory");
+    const char *directory = hf_json_text(names, "directory");
     const size_t size = hf_path_size(directory, 1);
 
     return size <= HF_GC_JOB_SIZE || directory[size - HF_GC_JOB_SIZE - 1] != '/' ||
@@ -59,7 +59,8 @@ static bool is_last_of_application(const struct hf_mirror_point *point,
     const char *job = hf_mirror_point_job(point);
     const char *operators = hf_mirror_point_operators(point);
 
-    if (operators[0] == '\0' || !lacks_job_directory(point) || HF_MUTANT(mirror_ignores_operators))
+    if (operators[0] == '\0' || !lacks_job_directory(json_object_get(point->record, "job")) ||
+        HF_MUTANT(mirror_ignores_operators))
         return false;
     for (const struct hf_mirror_point *later = point + 1; later <= newest; later++) {
         if (is_of_job(later, job) && strcmp(hf_mirror_point_operators(later), operators) == 0)
@@ -76,6 +77,9 @@ bool hf_mirror_is_last_of_replaced_job(const struct hf_mirror_series *series, si
 
     if (newest == NULL || newest <= point || HF_MUTANT(mirror_forgets_replaced_job))
         return false;
+    /* An archived record does not show its job. */
+    if (point->record == NULL)
+        return lacks_job_directory(json_object_get(newest->record, "job"));
     if (job[0] == '\0' &&
         strcmp(hf_json_text(json_object_get(newest->record, "job"), "follows"), point->name) == 0)
         return true;
@@ -95,20 +99,30 @@ static bool is_same_application(const struct hf_mirror_point *one,
     const char *operators[] = {hf_mirror_point_operators(one), hf_mirror_point_operators(other)};
 
     return strcmp(hf_mirror_point_job(one), hf_mirror_point_job(other)) == 0 &&
-           (!lacks_job_directory(one) || operators[0][0] == '\0' || operators[1][0] == '\0' ||
-            strcmp(operators[0], operators[1]) == 0);
+           (!lacks_job_directory(json_object_get(one->record, "job")) || operators[0][0] == '\0' ||
+            operators[1][0] == '\0' || strcmp(operators[0], operators[1]) == 0);
+}
+
+/* An archived restore point can become restorable again. If its record is archived too, it may be of any job in its directory. */
+static bool has_state(const struct hf_mirror_series *series, size_t index)
+{
+    const struct hf_mirror_point *point = &series->points[index];
+
+    return point->state == HF_POINT_COMPLETE ||
+           (point->state == HF_POINT_UNUSABLE &&
+            (point->record != NULL || lacks_job_directory(hf_mirror_series_names(series))) &&
+            !HF_MUTANT(mirror_overlooks_archived_job));
 }
 
 bool hf_mirror_previous_job(const struct hf_mirror_series *series, size_t *index)
 {
     while ((*index)-- > 0) {
         const struct hf_mirror_point *point = &series->points[*index];
-        bool is_last = point->state == HF_POINT_COMPLETE;
+        bool is_last = has_state(series, *index);
         bool is_replaced = false;
         for (size_t i = *index + 1; is_last && i < series->point_count; i++) {
-            is_replaced |= series->points[i].state == HF_POINT_COMPLETE;
-            is_last = series->points[i].state != HF_POINT_COMPLETE ||
-                      !is_same_application(point, &series->points[i]);
+            is_replaced |= has_state(series, i);
+            is_last = !has_state(series, i) || !is_same_application(point, &series->points[i]);
         }
         if (is_last && is_replaced)
             return true;

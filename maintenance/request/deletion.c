@@ -154,7 +154,8 @@ static enum hf_status look(const struct hf_deletion_request *request, uint64_t *
     enum hf_status status = hf_gc_checkpoints_list(request->target->sweep.files,
                                                    request->target->roots[0], NULL, &there, err);
     const struct hf_gc_checkpoint *own = hf_gc_checkpoints_find(&there, request->id);
-    *out_written_ms = own != NULL ? own->modified_ms : 0;
+    /* A file can have the time 0, as after a copy that drops the times. */
+    *out_written_ms = own == NULL ? 0 : own->modified_ms != 0 ? own->modified_ms : 1;
     request->target->removes_last = own != NULL && there.count == 1;
     if (status == HF_OK)
         status = hf_original_times_apply(

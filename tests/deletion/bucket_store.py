@@ -13,6 +13,7 @@ class BucketStore:
 
     def __init__(self, storage: Storage) -> None:
         self._storage = storage
+        self.archived: set[str] = set()  # the paths that a listing shows in an archive class
 
     def _path(self, bucket: str, key: str) -> str:
         return self._storage.root + os.path.normpath("/" + (key if bucket == BUCKET else f"{bucket}/{key}").lstrip("/"))
@@ -25,7 +26,7 @@ class BucketStore:
             status = os.stat(self._path(bucket, key))
         except (FileNotFoundError, NotADirectoryError):
             return None
-        return None if S_ISDIR(status.st_mode) else Stat(status.st_size, status.st_mtime)
+        return None if S_ISDIR(status.st_mode) else Stat(status.st_size, status.st_mtime, "<StorageClass>GLACIER</StorageClass>" * (self._path(bucket, key) in self.archived))
 
     def write(self, bucket: str, key: str, data: bytes) -> None:
         self._storage.write(self._path(bucket, key), data)

@@ -924,6 +924,20 @@ class JobsFromMirrors(MirrorScenario):
         result = self.holdfast("checkpoints", "delete", os.path.dirname(self.points()[0]), "--ended", "--holdfast", "--dry-run")
         self.assertIn("1 earlier job(s)", result.output)
 
+    def test_the_archived_restore_point_of_a_predecessor_neither_expires_nor_is_deleted_unnoticed(self):
+        for suffixes in ["/_metadata"], ["/_metadata", ".json"]:
+            self.reset(in_bucket=True)
+            self.replace_job()
+            self.sandbox.bucket.objects.archived.update(self.points()[0] + each for each in suffixes)
+            job = PluginJob(self, "green", JOB_B, self.cp1, subdirectory=False)
+            self.mirror_checkpoints_of(job, 7, 8)
+            self.assertEqual(self.numbers(), [4, 8], self.explain(str(suffixes)))
+            job.cancel()
+            job.session.close()
+            self.clock.advance(wall=2 * HOUR)
+            result = self.holdfast("clusters", "delete", "green", "--with-files", "--mirror", self.uri(self.to), "--yes")
+            self.assertEqual((self.numbers(), "restore points of other jobs" in result.output), ([4, 8], True), self.explain(str(suffixes)))
+
     def test_without_a_source_the_restore_point_before_the_last_restart_of_the_ids_remains(self):
         self.mirror_in_turn(*(({}, each) for each in (7, 8, 1, 2, 9, 10)))
         self.assertEqual(self.numbers(), [8, 10], self.explain(""))
