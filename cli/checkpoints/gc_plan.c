@@ -192,10 +192,6 @@ const char *hf_gc_cli_plan_warning(struct hf_gc_cli_plan *p)
                         unchecked[0] != '\0' ? "; " : "");
     if (unchecked[0] == '\0')
         return used > 0 ? p->warning : NULL;
-    if (unchecked == roots->not_checked && !roots->has_gap) {
-        snprintf(p->warning + used, sizeof p->warning - (size_t)used, "not checked: %s", unchecked);
-        return p->warning;
-    }
     snprintf(p->warning + used, sizeof p->warning - (size_t)used,
              "not checked: %s. A job that was restored from this job in CLAIM mode and writes "
              "outside the "

@@ -112,8 +112,7 @@ static void append_replaced(const struct hf_cli *cli, enum hf_service_kind kind,
     if (more->incomplete.status != HF_OK)
         hf_roots_fail(out, hf_replaced_services_fail(cli, &more->incomplete), "%s",
                       more->incomplete.text);
-    hf_roots_warn(out, more->not_checked);
-    out->has_gap |= more->has_gap;
+    hf_roots_not_checked(out, "%s", more->not_checked);
     hf_roots_release(more);
 }
 

@@ -233,7 +233,8 @@ static void owners_copy(struct hf_evidence *to, const struct hf_evidence *from)
 static enum hf_status owners_search(const struct hf_abandoned_scan *scan, const char *namespace_,
                                     const json_t *clusters, struct hf_observation *found)
 {
-    struct hf_orphans there = {.kube = scan->stock->kube};
+    struct hf_orphans there = {.kube = scan->stock->kube,
+                               .settings.owner_kinds = scan->stock->settings.owner_kinds};
     struct hf_observation seen = {0};
     enum hf_status status = HF_OK;
     const json_t *cluster;

@@ -46,7 +46,7 @@ static enum hf_status find_result_stores(struct hf_import_target *t, struct hf_e
     const struct hf_evidence *evidence = hf_observation_get(&seen, &cluster);
 
     if (evidence != NULL && o->kube != NULL)
-        hf_flink_kubernetes_owners(o->kube, namespace_, &seen);
+        hf_flink_kubernetes_owners(o->kube, namespace_, HF_OWNERS_FOR_REPORT, &seen);
     if (evidence != NULL)
         hf_result_stores_find(o->kube, evidence, &t->import.result_stores);
     t->import.configurations = o->settings.configurations;

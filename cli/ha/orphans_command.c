@@ -4,6 +4,7 @@
 #include "cli/common/output.h"
 #include "cli/common/roots.h"
 #include "cli/ha/import_notes.h"
+#include "maintenance/sources/workload_kinds.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -54,7 +55,8 @@ static enum hf_status command_open(struct hf_orphans_command *c, struct hf_error
     /* Unlike --kubernetes beside --zookeeper, a context does not state where the JobManagers run. */
     s->may_run_elsewhere = is_of_context;
     s->are_named = cli->arg_count > 0;
-    s->reads_other_namespaces = true;
+    s->owner_namespaces = "";
+    s->owner_kinds = cli->command->changes ? HF_OWNERS_FOR_DELETION : HF_OWNERS_FOR_REPORT;
     s->unrelated = cli->opt.unrelated.at;
     s->unrelated_count = cli->opt.unrelated.count;
     hf_cli_check_unrelated(cli, &(struct hf_roots){0});
@@ -103,11 +105,35 @@ int hf_orphans_command_run(struct hf_cli *cli, int (*run)(struct hf_orphans_comm
     return code;
 }
 
+/* The failure to list a kind of workload, if it has left a cluster unknown. Otherwise NULL. */
+static const struct hf_ev_failure *unlisted_kind(const struct hf_orphans *o)
+{
+    for (size_t i = 0; i < o->count; i++) {
+        const struct hf_evidence *e = o->evidences[i];
+        for (size_t k = 0; o->verdicts[i].kind == HF_VERDICT_UNKNOWN && k < e->count_failure; k++) {
+            for (size_t kind = 0; kind < HF_WORKLOAD_KIND_COUNT; kind++) {
+                if (strcmp(e->rows_failure[k].what, hf_workload_kinds[kind].resource) == 0)
+                    return &e->rows_failure[k];
+            }
+        }
+    }
+    return NULL;
+}
+
 int hf_orphans_command_end(const struct hf_orphans_command *c, int code)
 {
-    if (!c->orphans->is_yarn_unchecked || (code != 0 && code != hf_status_exit(HF_CONFLICT)))
+    const struct hf_ev_failure *unlisted = unlisted_kind(c->orphans);
+
+    if ((!c->orphans->is_yarn_unchecked && unlisted == NULL) ||
+        (code != 0 && code != hf_status_exit(HF_CONFLICT)))
         return code;
     fflush(c->cli->out);
+    if (unlisted != NULL)
+        return hf_cli_refuse(
+            HF_UNAVAILABLE,
+            "not checked: %s, so the clusters without a known owner were kept. Use credentials "
+            "that may list all kinds of workloads. The cause: %.300s",
+            unlisted->what, unlisted->why);
     return hf_cli_refuse(HF_UNAVAILABLE,
                          "not checked: YARN's ResourceManager, so the clusters on YARN were kept. "
                          "`holdfast orphans list` with the same source shows the cause");

@@ -47,12 +47,12 @@ void hf_roots_wire(struct hf_wire *w, struct hf_roots *roots)
     HF_WIRE(w, roots->objects);
     hf_wire_error(w, &roots->incomplete);
     HF_WIRE_CHARS(w, roots->not_checked);
-    HF_WIRE(w, roots->has_gap);
     HF_WIRE(w, count);
     for (size_t i = 0; i < count && hf_wire_is_good(w); i++) {
         struct hf_root root = w->reads ? (struct hf_root){0} : roots->at[i];
-        const char **texts[] = {&root.uri,    &root.source, &root.cluster,     &root.job,
-                                &root.lender, &root.object, &root.application, &root.workload};
+        const char **texts[] = {&root.uri,         &root.source,   &root.cluster,
+                                &root.job,         &root.lender,   &root.object,
+                                &root.application, &root.workload, &root.own_job};
         hf_background_yield();
         HF_WIRE(w, root); /* the next loop replaces its pointers */
         for (size_t k = 0; k < HF_COUNT_OF(texts); k++)

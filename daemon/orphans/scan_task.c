@@ -131,6 +131,9 @@ static enum hf_status scan_with(struct scan *scan, struct hf_orphans *orphans, s
     reads.interval_ms = config->orphans_interval;
     settings.reads = &reads;
     settings.yarn = &scan->yarn;
+    settings.owner_namespaces = config->orphans_namespace;
+    settings.owner_kinds = strcmp(config->orphans_policy, "report") == 0 ? HF_OWNERS_FOR_REPORT
+                                                                         : HF_OWNERS_FOR_DELETION;
     settings.znodes = scan->order.is_own_door ? &copy : NULL;
     settings.state_dir = scan->order.state_dir;
     settings.keeps_files = scan->keeps_files = strcmp(config->orphans_policy, "quarantine") == 0;

@@ -248,7 +248,8 @@ static void search(json_t *copy, const struct hf_orphans *orphans, const char *s
     }
     while (hf_kube_next_namespace(&scope, namespace_))
         hf_flink_kubernetes_owners(hf_orphans_kubernetes(orphans),
-                                   namespace_[0] != '\0' ? namespace_ : NULL, &seen);
+                                   namespace_[0] != '\0' ? namespace_ : NULL, HF_OWNERS_FOR_REPORT,
+                                   &seen);
     for (size_t i = 0; i < seen.count; i++) {
         const struct hf_evidence *e = seen.clusters[i];
         for (size_t k = 0; k < e->count_object; k++) {

@@ -60,7 +60,7 @@ static enum hf_status roots_load(void *arg, struct hf_roots *out, struct hf_erro
 /* The CLI shows such a gap to the user, who then decides. The daemon has no such confirmation. */
 static enum hf_status coverage_check(const struct hf_roots *roots, struct hf_error *err)
 {
-    if (!roots->has_gap || HF_MUTANT(retention_accepts_gaps))
+    if (roots->not_checked[0] == '\0' || HF_MUTANT(retention_accepts_gaps))
         return HF_OK;
     return hf_error_set(err, HF_UNAVAILABLE,
                         "nothing is deleted, because a stopped job may be missing from the HA "

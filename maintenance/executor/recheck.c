@@ -74,7 +74,7 @@ static enum hf_status load_roots(void *arg, struct hf_roots *out, struct hf_erro
     hf_roots_expire_origins(out, 1, r->trashed_ms);
     r->stores = hf_services_stores(&out->services);
     r->covers_kubernetes =
-        out->services.identities[HF_SERVICE_KUBERNETES][0] != '\0' && !out->has_gap;
+        out->services.identities[HF_SERVICE_KUBERNETES][0] != '\0' && out->not_checked[0] == '\0';
     if (status == HF_OK)
         status = check_sources(r, out, err);
     if (r->stored != NULL)

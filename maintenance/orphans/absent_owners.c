@@ -67,7 +67,10 @@ static bool add_namespace(const struct hf_orphans *o, const char *namespace_, js
             hf_observation_finish(evidence, NULL);
     }
     if (ok && o->kube != NULL)
-        hf_flink_kubernetes_owners(o->kube, on_zookeeper ? NULL : namespace_, &seen);
+        hf_flink_kubernetes_owners(o->kube, on_zookeeper ? NULL : namespace_,
+                                   o->settings.owner_kinds, &seen);
+    if (ok && o->kube != NULL && !on_zookeeper && o->settings.owner_namespaces != NULL)
+        hf_flink_kubernetes_owners_elsewhere(o->kube, o->settings.owner_namespaces, &seen);
     for (size_t i = 0; ok && i < seen.count; i++)
         ok = add_reason(seen.clusters[i], includes_unknown, out);
     hf_observation_release(&seen);

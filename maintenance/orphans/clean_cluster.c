@@ -91,7 +91,7 @@ static enum hf_status load_ha_files(void *arg, struct hf_roots *out, struct hf_e
     if (o->kube != NULL && out->incomplete.status == HF_FORBIDDEN)
         hf_error_wrap(&out->incomplete, HF_FORBIDDEN,
                       "cannot list the ConfigMaps of all namespaces");
-    if (out->has_gap)
+    if (out->not_checked[0] != '\0')
         hf_roots_fail(out, HF_FORBIDDEN, "not checked: %s", out->not_checked);
     struct hf_roots further = {0};
     enum hf_status status = more->load != NULL ? more->load(more->arg, &further, err) : HF_OK;

@@ -21,6 +21,7 @@
 #include "base/gaps_znode.h"
 #include "base/memory.h"
 #include "base/mutant.h"
+#include "base/text.h"
 #include "base/uri.h"
 #include "loop/background.h"
 #include "loop/clock.h"
@@ -299,6 +300,16 @@ struct pass {
     struct hf_observation *out;
 };
 
+static enum hf_status take_clusters(struct hf_observation *to, struct hf_observation *from,
+                                    struct hf_error *err)
+{
+    return hf_observation_take(to, from) == HF_OK
+               ? HF_OK
+               : hf_error_set(err, HF_NO_MEMORY,
+                              "out of memory, or more than %d clusters; select a namespace",
+                              HF_OBSERVATION_CLUSTERS_MAX);
+}
+
 /* Observes one namespace after the other: a Role grants permissions in one namespace only, and
  * saved files may be complete for one namespace and not for the next. */
 static enum hf_status observe_kubernetes(const struct hf_orphans *o, const struct pass *pass,
@@ -310,6 +321,7 @@ static enum hf_status observe_kubernetes(const struct hf_orphans *o, const struc
                                            : "";
     bool is_all_files = o->files != NULL && s->namespace_ == NULL;
     char namespace_[HF_KUBE_NAMESPACE_MAX + 1];
+    struct hf_observation all = {0};
     enum hf_status status = HF_OK;
 
     while (status == HF_OK && hf_kube_next_namespace(&at, namespace_)) {
@@ -319,14 +331,12 @@ static enum hf_status observe_kubernetes(const struct hf_orphans *o, const struc
             .files = pass->files,
             .now_ms = o->files != NULL ? hf_kube_files_saved_ms(o->files) : hf_clock_wall_ms(),
             .skips_owners = pass->skips_owners,
-            .reads_other_namespaces = s->reads_other_namespaces,
+            .kinds = s->owner_kinds,
         };
         struct hf_observation seen = {0};
         status = hf_flink_kubernetes_observe(o->kube, &options, &seen, err);
-        if (status == HF_OK && hf_observation_take(pass->out, &seen) != HF_OK)
-            status = hf_error_set(err, HF_NO_MEMORY,
-                                  "out of memory, or more than %d clusters; select a namespace",
-                                  HF_OBSERVATION_CLUSTERS_MAX);
+        if (status == HF_OK)
+            status = take_clusters(&all, &seen, err);
         hf_observation_release(&seen);
         if (status == HF_OK && pass->roots != NULL && !is_all_files)
             hf_flink_operator_add_roots(o->kube, options.namespace_, NULL, s->workloads,
@@ -335,6 +345,13 @@ static enum hf_status observe_kubernetes(const struct hf_orphans *o, const struc
     if (status == HF_OK && at != NULL)
         status = hf_error_set(
             err, HF_INVALID, "'%.64s' is not a list of namespaces, or a namespace is too long", at);
+    if (status == HF_OK && !pass->skips_owners && s->owner_namespaces != NULL &&
+        (s->namespace_ != NULL || o->files != NULL))
+        hf_flink_kubernetes_owners_elsewhere(
+            o->kube, hf_text_or(s->owner_namespaces, hf_text_or(s->namespace_, "")), &all);
+    if (status == HF_OK)
+        status = take_clusters(pass->out, &all, err);
+    hf_observation_release(&all);
     /* The loop has covered only the namespaces that have a ConfigMap in the files. */
     if (status == HF_OK && pass->roots != NULL && is_all_files)
         hf_flink_operator_add_roots(o->kube, NULL, NULL, s->workloads, pass->roots);
@@ -366,7 +383,7 @@ static enum hf_status observe_zookeeper(const struct hf_orphans *o, const struct
     if (status != HF_OK || o->kube == NULL || pass->skips_owners ||
         (s->standalone && HF_MUTANT(orphans_standalone_hides_owners)))
         return status;
-    hf_flink_kubernetes_owners(o->kube, NULL, pass->out);
+    hf_flink_kubernetes_owners(o->kube, NULL, s->owner_kinds, pass->out);
     for (size_t i = 0; i < pass->out->count; i++) {
         struct hf_evidence *e = pass->out->clusters[i];
         if (e->count_workload + e->count_resource + e->count_pod > 0)
@@ -717,7 +734,8 @@ void hf_orphans_add_roots(struct hf_orphans *o, enum hf_orphans_roots which, str
 
 void hf_orphans_find_owners(const struct hf_orphans *o, struct hf_observation *observation)
 {
-    hf_flink_kubernetes_owners(o->kube, o->settings.namespace_, observation);
+    hf_flink_kubernetes_owners(o->kube, o->settings.namespace_, o->settings.owner_kinds,
+                               observation);
 }
 
 /* Of files there is one look. What stands in for the first one are the times in the objects:

@@ -8,6 +8,7 @@
 #define HF_MAINTENANCE_ORPHANS_ORPHANS_H
 
 #include "maintenance/roots/roots.h"
+#include "maintenance/sources/flink_kubernetes.h"
 #include "maintenance/sources/flink_operator.h"
 #include "maintenance/sources/observation.h"
 #include "maintenance/orphans/cleanup.h"
@@ -56,8 +57,9 @@ struct hf_orphans_settings {
     /* As in struct hf_flink_yarn. */
     const char *const *unrelated;
     size_t unrelated_count;
-    /* A scan of some namespaces looks for owners in the others too. That lists all workloads, so the daemon does not. */
-    bool reads_other_namespaces;
+    /* Not NULL: a scan of some namespaces looks for owners in all others too, or if that is forbidden, in the namespaces of this list. "" stands for the scanned ones. */
+    const char *owner_namespaces;
+    enum hf_owner_kinds owner_kinds;
     bool skips_yarn;
     /* Only this cluster-id; NULL: all of them. */
     const char *cluster;

@@ -18,7 +18,10 @@ static const char *const resources[] = {"configmaps",
                                         "jobs",
                                         "cronjobs",
                                         "deploymentconfigs",
-                                        "pods"};
+                                        "pods",
+                                        "daemonsets",
+                                        "replicasets",
+                                        "replicationcontrollers"};
 
 /* 0: the kind is not known. */
 static unsigned bit_of(const char *resource)

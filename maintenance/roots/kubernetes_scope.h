@@ -11,7 +11,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-enum { HF_SCOPE_NAMESPACES_SIZE = 1024, HF_SCOPE_TEXT_SIZE = 12 * 1024 };
+enum { HF_SCOPE_NAMESPACES_SIZE = 1024, HF_SCOPE_TEXT_SIZE = 14 * 1024 };
 
 /* Zeroed: nothing was read. The sets have one bit for each kind. */
 struct hf_kubernetes_scope {

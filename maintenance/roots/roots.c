@@ -20,8 +20,9 @@ static const char *const states[] = {"active", "quarantined", "trash", "declared
 void hf_roots_add(struct hf_roots *roots, const struct hf_root *root)
 {
     struct hf_root copy = *root;
-    const char **texts[] = {&copy.uri,    &copy.source, &copy.cluster,     &copy.job,
-                            &copy.lender, &copy.object, &copy.application, &copy.workload};
+    const char **texts[] = {&copy.uri,         &copy.source,   &copy.cluster,
+                            &copy.job,         &copy.lender,   &copy.object,
+                            &copy.application, &copy.workload, &copy.own_job};
     size_t size = 0;
 
     hf_background_yield();
@@ -65,6 +66,21 @@ static const char *last_name(const char *cluster)
     return slash != NULL ? slash + 1 : cluster;
 }
 
+/* The name of a cluster on ZooKeeper omits the root that was read. */
+static bool is_own_job(const char *own_job, const struct hf_root *other)
+{
+    const size_t source_size = strcspn(own_job, " ");
+    const char *rest = own_job + source_size + 1;
+    char tail[HF_ERROR_TEXT_MAX];
+
+    if (strlen(other->source) != source_size || strncmp(own_job, other->source, source_size) != 0)
+        return false;
+    snprintf(tail, sizeof tail, "/%s %s", other->cluster + strspn(other->cluster, "/"), other->job);
+    if (strcmp(other->source, "zookeeper") == 0 && strlen(rest) > strlen(tail))
+        rest += strlen(rest) - strlen(tail);
+    return strcmp(rest, tail) == 0;
+}
+
 /* A resource does not show under which namespace its cluster is registered, but a random job ID is unique. The cluster
  * ID alone counts only for a running application, because a stopped one can be the standby of another namespace. */
 bool hf_root_shares_job(const struct hf_root *root, const struct hf_root *other)
@@ -72,6 +88,8 @@ bool hf_root_shares_job(const struct hf_root *root, const struct hf_root *other)
     const bool is_resource = hf_root_is_of_resource(root);
     const bool has_job = strcmp(other->job, root->job) == 0;
 
+    if (root->own_job != NULL && root->own_job[0] != '\0' && !HF_MUTANT(workloads_trust_any_job))
+        return is_own_job(root->own_job, other);
     return (is_resource && has_job && !hf_job_id_is_fixed(root->job)) ||
            ((strcmp(other->cluster, root->cluster) == 0 ||
              (root->activity == HF_OF_RUNNING_APPLICATION &&
@@ -136,8 +154,7 @@ void hf_roots_append(struct hf_roots *roots, const struct hf_roots *more)
         roots->objects = more->objects;
     if (more->incomplete.status != HF_OK)
         hf_roots_fail(roots, more->incomplete.status, "%s", more->incomplete.text);
-    hf_roots_warn(roots, more->not_checked);
-    roots->has_gap |= more->has_gap;
+    hf_roots_not_checked(roots, "%s", more->not_checked);
 }
 
 void hf_roots_fail(struct hf_roots *roots, enum hf_status status, const char *format, ...)
@@ -151,25 +168,18 @@ void hf_roots_fail(struct hf_roots *roots, enum hf_status status, const char *fo
     va_end(args);
 }
 
-void hf_roots_warn(struct hf_roots *roots, const char *text)
-{
-    const size_t used = strlen(roots->not_checked);
-
-    if (strstr(roots->not_checked, text) == NULL)
-        snprintf(roots->not_checked + used, sizeof roots->not_checked - used, "%s%s",
-                 used > 0 ? "; " : "", text);
-}
-
 void hf_roots_not_checked(struct hf_roots *roots, const char *format, ...)
 {
+    const size_t used = strlen(roots->not_checked);
     char text[sizeof roots->not_checked];
     va_list args;
 
     va_start(args, format);
     vsnprintf(text, sizeof text, format, args);
     va_end(args);
-    hf_roots_warn(roots, text);
-    roots->has_gap = true;
+    if (strstr(roots->not_checked, text) == NULL)
+        snprintf(roots->not_checked + used, sizeof roots->not_checked - used, "%s%s",
+                 used > 0 ? "; " : "", text);
 }
 
 void hf_roots_expire_origins(struct hf_roots *roots, uint64_t age_ms, uint64_t wall_ms)

@@ -68,8 +68,11 @@ struct hf_root {
     /* Not "": this workload or resource, such as "Deployment flink/orders", has a restore path that Holdfast cannot
      * read. The root has no `uri`, and only hf_listed_starts_unknown uses it. */
     const char *workload;
-    /* Of a path in a workload's settings: whether the workload runs a JobManager in application mode. Otherwise a checkpoint
-     * of its cluster proves nothing, because it may be of another job, another HA service or an earlier deployment. */
+    /* Not "": the only job whose checkpoints supersede this restore path of a workload, as "SOURCE /CLUSTER JOB". On
+     * ZooKeeper, CLUSTER is the path of the cluster's znode. */
+    const char *own_job;
+    /* Of a path in a workload's settings: whether the workload runs a JobManager in application mode, whose job is known.
+     * Otherwise a checkpoint of its cluster proves nothing, because it may be of another job or an earlier deployment. */
     enum { HF_OF_NO_WORKLOAD, HF_OF_IDLE_WORKLOAD, HF_OF_RUNNING_APPLICATION } activity;
     /* A file with Flink's serialized checkpoint (checkpoint_object.h). It is needed. With
      * HF_ROOT_CHECKPOINT, so is every file that it references. */
@@ -148,8 +151,6 @@ struct hf_roots {
     /* What the sources do not cover, such as other namespaces; "" if nothing is known to be
      * missing. It does not stop a deletion, but every plan shows it as "not checked". */
     char not_checked[HF_ERROR_TEXT_MAX];
-    /* False if `not_checked` has only the texts of hf_roots_warn. */
-    bool has_gap;
 };
 
 /* For a root that cannot be read. Notes whether it is a resource's path whose job has a checkpoint among `all`. */
@@ -192,8 +193,6 @@ void hf_roots_fail(struct hf_roots *roots, enum hf_status status, const char *fo
     HF_PRINTF(3, 4);
 /* Appends to not_checked. */
 void hf_roots_not_checked(struct hf_roots *roots, const char *format, ...) HF_PRINTF(2, 3);
-/* The same for a lasting condition, which must not stop a run that requires complete sources. */
-void hf_roots_warn(struct hf_roots *roots, const char *text);
 void hf_roots_release(struct hf_roots *roots);
 
 /* Whether the daemon's trash has the cluster's job, and nothing else could recover it in that cluster. */

@@ -352,9 +352,7 @@ enum hf_status hf_flink_kubernetes_observe(struct hf_kube_client *client,
         hf_observation_finish(evidence, options->files);
     }
     out->requests += hf_kube_client_requests(client) - requests;
-    if (!options->skips_owners && options->reads_other_namespaces)
-        hf_flink_kubernetes_owners_anywhere(client, options->namespace_, out);
-    else if (!options->skips_owners)
-        hf_flink_kubernetes_owners(client, options->namespace_, out);
+    if (!options->skips_owners)
+        hf_flink_kubernetes_owners(client, options->namespace_, options->kinds, out);
     return HF_OK;
 }

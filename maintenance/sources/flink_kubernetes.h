@@ -9,13 +9,16 @@
 #include "backends/kubernetes/kubernetes_client.h"
 #include "maintenance/sources/observation.h"
 
+/* Whether a missing permission for an optional kind of workload is only noted in the observation's `skipped`, or is a failure. */
+enum hf_owner_kinds { HF_OWNERS_FOR_REPORT, HF_OWNERS_FOR_DELETION };
+
 struct hf_flink_kubernetes {
     const char *namespace_;             /* NULL: all namespaces */
     const char *cluster;                /* cluster-id; NULL: all clusters */
     const struct hf_flink_files *files; /* NULL: files are not looked for */
     uint64_t now_ms;                    /* time of the observation, since 1970 */
-    bool skips_owners;           /* read only the ConfigMaps; no cluster can be judged then */
-    bool reads_other_namespaces; /* see hf_flink_kubernetes_owners_anywhere */
+    bool skips_owners; /* read only the ConfigMaps; no cluster can be judged then */
+    enum hf_owner_kinds kinds;
 };
 
 /* Fills an empty observation with the evidence of each cluster that has an HA ConfigMap. The
@@ -39,10 +42,11 @@ HF_MUST_USE enum hf_status hf_flink_kubernetes_observe(struct hf_kube_client *cl
  * owner; in the other order it would have metadata and no owner, as a leftover has. Cannot fail as
  * a whole: a kind that could not be listed is a failure in the evidence of each cluster. */
 void hf_flink_kubernetes_owners(struct hf_kube_client *client, const char *namespace_,
-                                struct hf_observation *out);
-/* The same, but if a cluster has no owner in its namespace, it also reads the workloads of the others, as far as permitted. */
-void hf_flink_kubernetes_owners_anywhere(struct hf_kube_client *client, const char *namespace_,
-                                         struct hf_observation *out);
+                                enum hf_owner_kinds kinds, struct hf_observation *out);
+/* Call it after the owners were found in single namespaces. If a cluster has none, this adds the workloads that configure a
+ * cluster in another namespace than their own. It lists all namespaces, or if that is forbidden, those in `namespaces`. */
+void hf_flink_kubernetes_owners_elsewhere(struct hf_kube_client *client, const char *namespaces,
+                                          struct hf_observation *out);
 
 /* The workloads of the JobManagers in the evidence, as a new array of Kubernetes objects. NULL: one
  * could not be read. */

@@ -12,6 +12,7 @@
  * doubts are collected, and in the end told of each cluster that has no other owner: it is then
  * unknown, not left over. */
 #include "maintenance/sources/flink_kubernetes.h"
+#include "maintenance/sources/application_job.h"
 #include "maintenance/sources/flink_kubernetes_settings.h"
 #include "maintenance/sources/flink_operator.h"
 #include "maintenance/sources/result_stores.h"
@@ -30,6 +31,7 @@
 
 enum {
     PATH_SIZE = 1024,
+    KIND_LIST_SIZE = 96,
     IP_SIZE_MAX = 45,  /* characters of an IPv6 address */
     MATCHES_MAX = 256, /* clusters that match one workload */
     DOUBTS_MAX = 3,    /* per namespace and per cluster: a few are enough to keep a cluster */
@@ -48,8 +50,8 @@ struct kind {
 struct observer {
     struct hf_kube_client *client;
     const char *namespace_; /* to look in; NULL: all */
-    /* A namespace whose workloads are skipped, because an earlier pass has read them; or NULL. */
-    const char *listed;
+    /* An earlier pass has matched the workloads with the clusters of their own namespaces. */
+    bool is_second_pass;
     const struct kind *kind; /* the one that is being listed */
     struct hf_observation *out;
     bool any_namespace; /* the clusters have none, as they come from ZooKeeper */
@@ -64,7 +66,9 @@ struct observer {
     json_t *used_roots; /* the same roots as keys, without outer slashes */
     /* "namespace/name" of each FlinkDeployment with its running_backend, if that is known. */
     json_t *backends;
-    struct hf_unlisted_kinds unlisted;
+    enum hf_owner_kinds kinds;
+    /* The optional kinds that may not be listed, and those that saved files lack. */
+    char forbidden[KIND_LIST_SIZE], not_in_files[KIND_LIST_SIZE];
 };
 
 /* ------------------------------------------------------------------------------- index */
@@ -149,6 +153,32 @@ static bool spec_has(const json_t *value, const char *word)
 static bool is_manager(const json_t *containers)
 {
     return spec_has(containers, "jobmanager") || spec_has(containers, "standalone-job");
+}
+
+/* Whether each container runs Holdfast's CLI, or has the image of a tool that cannot run Flink. */
+static bool is_chore(const json_t *containers)
+{
+    static const char *const tools[] = {"holdfast", "kubectl", "curl",  "busybox",
+                                        "aws-cli",  "mc",      "rclone"};
+    const json_t *container;
+    size_t i;
+
+    json_array_foreach(containers, i, container)
+    {
+        const json_t *command = json_object_get(container, "command");
+        const char *program =
+            hf_text_or(json_string_value(json_array_get(
+                           command != NULL ? command : json_object_get(container, "args"), 0)),
+                       "");
+        const char *image = hf_cluster_path_name(hf_json_text(container, "image"));
+        const size_t size = strcspn(image, ":@");
+        bool is_tool = strcmp(hf_cluster_path_name(program), "holdfast") == 0;
+        for (size_t k = 0; k < HF_COUNT_OF(tools); k++)
+            is_tool |= strlen(tools[k]) == size && strncmp(image, tools[k], size) == 0;
+        if (!is_tool)
+            return false;
+    }
+    return true;
 }
 
 /* JobManager or TaskManager, by the label `component`, else by the arguments. Both words or
@@ -269,7 +299,7 @@ static void owners_take_id(const struct observer *o, struct owners *owners, cons
 /* A workload or a pod whose labels and name have been compared; its settings are next. */
 struct candidate {
     enum hf_ev_workload_kind kind;
-    const json_t *meta;
+    const json_t *meta, *template_meta;
     struct hf_flink_pod pod;
     /* It runs nothing but may do so later. Only then do unread settings matter: a running
      * JobManager renews its lease, and a cluster that changes is never left over. */
@@ -307,35 +337,19 @@ static void owners_doubt(struct observer *o, struct owners *owners, const struct
         owners->status = HF_NO_MEMORY;
 }
 
-/* Flink's Kubernetes HA uses the namespace "default" unless an option names another, wherever the pod runs. Writes "" if
- * neither applies. False: no memory. */
-static bool ha_namespace(struct observer *o, const struct hf_flink_pod *pod,
-                         char out[HF_KUBE_NAMESPACE_MAX + 1])
-{
-    static const char *const keys[] = {"high-availability.type", "high-availability"};
-    char type[128] = "";
-    bool ok = hf_flink_settings_value(&o->settings, pod, "kubernetes.namespace", out,
-                                      HF_KUBE_NAMESPACE_MAX + 1);
-
-    for (size_t i = 0; ok && out[0] == '\0' && type[0] == '\0' && i < HF_COUNT_OF(keys); i++)
-        ok = hf_flink_settings_value(&o->settings, pod, keys[i], type, sizeof type);
-    if (strcasecmp(type, "kubernetes") == 0 || strstr(type, ".KubernetesHaServicesFactory") != NULL)
-        hf_text_copy(out, HF_KUBE_NAMESPACE_MAX + 1, "default");
-    return ok;
-}
-
 /* Adds the cluster with this ID in the pod's namespace, and in the one that its settings name. An unknown one can be any. */
 static void owners_take_configured(struct observer *o, struct owners *owners,
                                    const struct candidate *c, const char *id)
 {
     char configured[HF_KUBE_NAMESPACE_MAX + 1] = "";
 
-    owners_take_id(o, owners, c->pod.namespace_, id);
-    if (o->any_namespace || o->namespace_ != NULL || id[0] == '\0')
+    if (!o->is_second_pass)
+        owners_take_id(o, owners, c->pod.namespace_, id);
+    if (o->any_namespace || (o->namespace_ != NULL && !o->is_second_pass) || id[0] == '\0')
         return;
-    if (!ha_namespace(o, &c->pod, configured))
+    if (!hf_application_namespace(&o->settings, &c->pod, configured, sizeof configured))
         owners->status = HF_NO_MEMORY;
-    else if (hf_kube_is_namespace(configured))
+    else if (hf_kube_is_namespace(configured) && strcmp(configured, c->pod.namespace_) != 0)
         owners_take_id(o, owners, configured, id);
     for (size_t i = 0; c->rests && strchr(configured, '$') != NULL && i < o->out->count; i++) {
         if (strcmp(o->out->clusters[i]->cluster.id, id) == 0)
@@ -346,8 +360,7 @@ static void owners_take_configured(struct observer *o, struct owners *owners,
 /* Whether an annotation or the labels of Flink and its operator identify the cluster. The caller has compared the labels. */
 static bool is_labelled(struct observer *o, struct owners *owners, const struct candidate *c)
 {
-    const char *said =
-        hf_json_text(json_object_get(c->meta, "annotations"), "holdfast.io/cluster-id");
+    const char *said = hf_workload_cluster_id(c->meta, c->template_meta);
     const char *type = hf_json_text(c->pod.labels, "type");
 
     owners_take_configured(o, owners, c, said);
@@ -368,9 +381,8 @@ static void owners_by_settings(struct observer *o, struct owners *owners, const 
 
     if (is_labelled(o, owners, c))
         return;
-    /* A custom image may start a JobManager without any argument that says so. Most CronJobs that mention Flink are
-     * chores, such as a cleanup, and would make their namespace unknown for ever. */
-    const bool may_be_custom = c->rests && c->kind != HF_EV_CRON_JOB;
+    /* A custom image may start a JobManager without any argument that says so. */
+    const bool may_be_custom = c->rests && !(c->kind == HF_EV_CRON_JOB && is_chore(containers));
     if (!manages && !spec_has(containers, "cluster-id") &&
         !(c->rests && component != HF_EV_TASK_MANAGER && spec_has(containers, "flink")))
         return;
@@ -381,7 +393,8 @@ static void owners_by_settings(struct observer *o, struct owners *owners, const 
     json_array_foreach(ids.ids, i, id) owners_take_configured(o, owners, c, json_string_value(id));
     json_decref(ids.ids);
     if ((may_be_custom || (c->rests && manages)) && component != HF_EV_TASK_MANAGER &&
-        ids.unread[0] != '\0' && (ids.has_unknown || (owners->count == 0 && !ids.is_known)))
+        !o->is_second_pass && ids.unread[0] != '\0' &&
+        (ids.has_unknown || (owners->count == 0 && !ids.is_known)))
         owners_doubt(o, owners, c, ids.unread);
 }
 
@@ -477,20 +490,20 @@ static enum hf_status workload_visit(void *arg, json_t *item)
     struct owners owners = {.status = HF_OK};
 
     hf_observation_count(o->out);
-    if (hf_workload_is_revision(row.kind, item) ||
-        (o->listed != NULL && strcmp(row.namespace_, o->listed) == 0))
+    if (hf_workload_is_revision(row.kind, item))
         return HF_OK;
     row.component = component_of(labels, containers);
     row.owner_uid = hf_json_text(hf_kube_owner(meta), "uid");
     row.kept_for = hf_json_text(json_object_get(meta, "annotations"), "holdfast.io/keep");
     workload_count(item, &row);
-    owners_take_id(o, &owners, row.namespace_,
-                   hf_json_text(json_object_get(meta, "labels"), "app"));
-    owners_take_id(o, &owners, row.namespace_, hf_json_text(labels, "app"));
-    owners_take_id(o, &owners, row.namespace_, row.name);
+    const char *const names[] = {hf_json_text(json_object_get(meta, "labels"), "app"),
+                                 hf_json_text(labels, "app"), row.name};
+    for (size_t i = 0; i < HF_COUNT_OF(names) && !o->is_second_pass; i++)
+        owners_take_id(o, &owners, row.namespace_, names[i]);
     const struct candidate candidate = {
         .kind = row.kind,
         .meta = meta,
+        .template_meta = json_object_get(template, "metadata"),
         .pod = {row.namespace_, labels, json_object_get(template, "spec")},
         .rests = row.ready == 0 && !row.ended,
         .wanted = row.wanted,
@@ -779,28 +792,26 @@ static enum hf_status kind_list(struct hf_kube_client *client, const struct kind
 }
 
 /* Lists one kind, and records the result in the evidence of every cluster. A list that starts again may add an owner
- * twice, which does no harm. `optional` is the kind if a missing permission for it is only a warning, or NULL. */
-static void owners_list(struct observer *o, const struct kind *kind,
-                        const struct hf_workload_kind *optional)
+ * twice, which does no harm. Returns where to note an optional kind that could not be listed, or else NULL. */
+static char *owners_list(struct observer *o, const struct kind *kind, bool is_optional)
 {
     struct hf_kube_list list = {
-        .visit = kind->visit, .arg = o, .may_be_partial = o->listed != NULL};
+        .visit = kind->visit, .arg = o, .may_be_partial = o->is_second_pass};
     struct hf_error err = {0};
 
     o->kind = kind;
     const enum hf_status status = kind_list(o->client, kind, o->namespace_, &list, &err);
-    const bool is_forbidden = status == HF_FORBIDDEN && list.code == 403;
-    if (optional != NULL && (is_forbidden || (status == HF_INVALID && list.code == 0))) {
-        hf_unlisted_kinds_add(is_forbidden ? o->unlisted.forbidden : o->unlisted.not_in_files,
-                              optional);
-        return;
-    }
+    if (is_optional && status == HF_FORBIDDEN && list.code == 403)
+        return o->forbidden;
+    if (is_optional && status == HF_INVALID && list.code == 0)
+        return o->not_in_files;
     for (size_t i = 0; i < o->out->count; i++) {
         if (status != HF_OK)
             hf_evidence_fail(o->out->clusters[i], kind->domain, kind->resource, "%s", err.text);
         else
             hf_evidence_looked(o->out->clusters[i], kind->domain);
     }
+    return NULL;
 }
 
 static const struct kind resources[] = {
@@ -820,6 +831,16 @@ static struct kind kind_of(const struct hf_workload_kind *kind)
                          kind->evidence};
 }
 
+static void note_skipped(const struct observer *o, const char *kinds, const char *cause)
+{
+    char *text = o->out->skipped;
+    const size_t used = strlen(text);
+
+    if (kinds[0] != '\0' && strstr(text, kinds) == NULL)
+        snprintf(text + used, sizeof o->out->skipped - used, "%s%s (%s)", used > 0 ? "; " : "",
+                 kinds, cause);
+}
+
 /* During an upgrade by the operator, only the FlinkDeployment shows the owner. Pods are found through their workloads,
  * so they come last. */
 static void owners_list_all(struct observer *o)
@@ -827,40 +848,45 @@ static void owners_list_all(struct observer *o)
     static const struct kind pods = {"/api/v1", "pods", false, HF_EV_DOMAIN_PODS, pod_visit, 0};
 
     for (size_t i = 0; i < HF_COUNT_OF(resources); i++)
-        owners_list(o, &resources[i], NULL);
+        owners_list(o, &resources[i], false);
     for (size_t i = 0; i < HF_WORKLOAD_KIND_COUNT; i++) {
         const struct hf_workload_kind *each = &hf_workload_kinds[i];
         const struct kind kind = kind_of(each);
-        const bool is_optional = each->required != HF_REQUIRED_ALWAYS;
-        if (!is_optional || !HF_MUTANT(orphans_omit_optional_kinds))
-            owners_list(o, &kind, is_optional ? each : NULL);
+        if (each->is_optional && HF_MUTANT(orphans_omit_optional_kinds))
+            continue;
+        char *unlisted = owners_list(o, &kind,
+                                     each->is_optional && (o->kinds == HF_OWNERS_FOR_REPORT ||
+                                                           HF_MUTANT(orphans_clean_with_old_role)));
+        const size_t used = unlisted != NULL ? strlen(unlisted) : 0;
+        if (unlisted != NULL)
+            snprintf(unlisted + used, KIND_LIST_SIZE - used, "%s%s", used > 0 ? ", " : "",
+                     each->resource);
     }
     index_for_pods(o);
-    owners_list(o, &pods, NULL);
-    if (o->out->skipped[0] == '\0')
-        hf_unlisted_kinds_text(&o->unlisted, o->out->skipped, sizeof o->out->skipped);
+    owners_list(o, &pods, false);
+    note_skipped(o, o->forbidden, "no permission to list them");
+    note_skipped(o, o->not_in_files, "not in the files");
 }
 
-/* Credentials often cover only one namespace, so a missing permission is no failure. */
-static void owners_list_elsewhere(struct observer *o)
+/* Credentials often cover only some namespaces, so a missing permission is no failure. */
+static void owners_list_elsewhere(struct observer *o, const char *namespaces)
 {
-    bool has_ownerless = false;
+    char namespace_[HF_KUBE_NAMESPACE_MAX + 1];
 
-    for (size_t i = 0; i < o->out->count; i++)
-        has_ownerless |=
-            o->out->clusters[i]->count_workload + o->out->clusters[i]->count_resource == 0;
-    o->listed = o->namespace_;
-    o->namespace_ = NULL;
-    for (size_t i = 0;
-         has_ownerless && i < HF_WORKLOAD_KIND_COUNT && !HF_MUTANT(orphans_ignore_other_namespaces);
-         i++) {
+    for (size_t i = 0; i < HF_WORKLOAD_KIND_COUNT; i++) {
         const struct kind kind = kind_of(&hf_workload_kinds[i]);
-        owners_list(o, &kind, &hf_workload_kinds[i]);
+        o->namespace_ = NULL;
+        if (owners_list(o, &kind, true) != o->forbidden || strchr(namespaces, ',') == NULL)
+            continue;
+        o->namespace_ = namespace_;
+        for (const char *at = namespaces; hf_kube_next_namespace(&at, namespace_);)
+            owners_list(o, &kind, true);
     }
+    o->namespace_ = NULL;
 }
 
-static void find_owners(struct hf_kube_client *client, const char *namespace_, bool reads_elsewhere,
-                        struct hf_observation *out)
+static void find_owners(struct hf_kube_client *client, const char *namespace_,
+                        enum hf_owner_kinds kinds, bool is_second_pass, struct hf_observation *out)
 {
     uint64_t requests = hf_kube_client_requests(client);
     json_auto_t *zookeeper_roots = json_object();
@@ -873,6 +899,8 @@ static void find_owners(struct hf_kube_client *client, const char *namespace_, b
                          .used_roots = used_roots,
                          .zookeeper_roots = zookeeper_roots,
                          .namespace_ = namespace_,
+                         .is_second_pass = is_second_pass,
+                         .kinds = kinds,
                          .out = out,
                          .settings = {.client = client}};
 
@@ -883,10 +911,10 @@ static void find_owners(struct hf_kube_client *client, const char *namespace_, b
         if (name != out->clusters[i]->cluster.id)
             index_add(&o, BY_LAST_NAME, name, strlen(name), i);
     }
-    if (out->count > 0)
+    if (is_second_pass)
+        owners_list_elsewhere(&o, namespace_);
+    else if (out->count > 0)
         owners_list_all(&o);
-    if (reads_elsewhere && namespace_ != NULL)
-        owners_list_elsewhere(&o);
     tell_other_roots(&o);
     tell_doubts(&o);
     hf_flink_settings_release(&o.settings);
@@ -895,15 +923,20 @@ static void find_owners(struct hf_kube_client *client, const char *namespace_, b
 }
 
 void hf_flink_kubernetes_owners(struct hf_kube_client *client, const char *namespace_,
-                                struct hf_observation *out)
+                                enum hf_owner_kinds kinds, struct hf_observation *out)
 {
-    find_owners(client, namespace_, false, out);
+    find_owners(client, namespace_, kinds, false, out);
 }
 
-void hf_flink_kubernetes_owners_anywhere(struct hf_kube_client *client, const char *namespace_,
-                                         struct hf_observation *out)
+void hf_flink_kubernetes_owners_elsewhere(struct hf_kube_client *client, const char *namespaces,
+                                          struct hf_observation *out)
 {
-    find_owners(client, namespace_, true, out);
+    bool has_ownerless = false;
+
+    for (size_t i = 0; i < out->count; i++)
+        has_ownerless |= out->clusters[i]->count_workload + out->clusters[i]->count_resource == 0;
+    if (has_ownerless && !HF_MUTANT(orphans_ignore_other_namespaces))
+        find_owners(client, namespaces, HF_OWNERS_FOR_REPORT, true, out);
 }
 
 static enum hf_status append_item(void *items, json_t *item)
@@ -936,9 +969,9 @@ json_t *hf_flink_kubernetes_workloads(struct hf_kube_client *client,
 
     for (size_t i = 0; is_read && i < evidence->count_workload; i++) {
         const struct hf_ev_workload *row = &evidence->rows_workload[i];
-        const bool is_chore = row->component != HF_EV_JOB_MANAGER &&
+        const bool is_other = row->component != HF_EV_JOB_MANAGER &&
                               (row->kind == HF_EV_CRON_JOB || row->kind == HF_EV_DAEMON_SET);
-        if (row->component != HF_EV_TASK_MANAGER && !is_chore && row->unread[0] == '\0')
+        if (row->component != HF_EV_TASK_MANAGER && !is_other && row->unread[0] == '\0')
             is_read = fetch_workload(client, row, items);
     }
     return is_read ? json_incref(items) : NULL;

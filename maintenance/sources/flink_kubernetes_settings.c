@@ -9,8 +9,10 @@
  * Anything not read is noted in hf_flink_ids.unread, since it may name another cluster. */
 #include "maintenance/sources/flink_kubernetes_settings.h"
 
+#include "backends/common/json_buf.h"
 #include "backends/kubernetes/kubernetes_json.h"
 #include "backends/kubernetes/kubernetes_names.h"
+#include "base/mutant.h"
 #include "base/text.h"
 #include "gc/formats/cluster_id.h"
 #include "gc/formats/variables.h"
@@ -152,10 +154,27 @@ static const json_t *map_data(struct reading *r, const json_t *reference)
 
 /* ------------------------------------------------------------------------ cluster-ids */
 
-static bool variable_get(const void *variables, const char *name, const char **out_value)
-{
-    const json_t *value = json_object_get(variables, name);
+/* No variable can have this name. Its value is {name: true}. */
+#define DEFAULTS "="
 
+bool hf_flink_variable_is_default(const json_t *environment, const char *name)
+{
+    return json_object_get(json_object_get(environment, DEFAULTS), name) != NULL &&
+           !HF_MUTANT(settings_trust_defaults);
+}
+
+struct lookup {
+    const json_t *variables;
+    /* Set if a Secret can override one of the variables that were used. */
+    bool *has_default;
+};
+
+static bool variable_get(const void *arg, const char *name, const char **out_value)
+{
+    const struct lookup *lookup = arg;
+    const json_t *value = json_object_get(lookup->variables, name);
+
+    *lookup->has_default |= hf_flink_variable_is_default(lookup->variables, name);
     *out_value = json_string_value(value);
     return value != NULL;
 }
@@ -165,7 +184,9 @@ static bool variable_get(const void *variables, const char *name, const char **o
 static void take_id(struct reading *r, const char *text, size_t size, bool is_flinks)
 {
     char id[ID_SIZE];
-    struct hf_variables variables = {.get = variable_get, .arg = r->variables};
+    bool has_default = false;
+    struct hf_variables variables = {.get = variable_get,
+                                     .arg = &(struct lookup){r->variables, &has_default}};
 
     if (!hf_variables_expand(&variables, text, size, id, sizeof id)) {
         r->out->has_unknown |= is_flinks;
@@ -176,6 +197,7 @@ static void take_id(struct reading *r, const char *text, size_t size, bool is_fl
                     text);
         return;
     }
+    r->out->has_unknown |= is_flinks && has_default;
     const char *start = id + strspn(id, "/"); /* Flink allows a leading slash, for a znode */
     if (*start == '\0')
         return;
@@ -206,7 +228,8 @@ static void visit_words(const struct reading *r, const char *text)
 static void take_option(struct reading *r, const char *text)
 {
     struct hf_flink_pod_option *option = r->option;
-    struct hf_variables variables = {.get = variable_get, .arg = r->variables};
+    struct hf_variables variables = {.get = variable_get,
+                                     .arg = &(struct lookup){r->variables, &option->is_default}};
 
     for (const char *at = strstr(text, option->key); at != NULL; at = strstr(at + 1, option->key)) {
         const char *line = at;
@@ -221,6 +244,7 @@ static void take_option(struct reading *r, const char *text)
         value += 1 + strspn(value + 1, " \t\"'");
         r->has_argument = is_argument;
         option->is_set = true;
+        option->is_default = false;
         if (!hf_variables_expand(&variables, value, strcspn(value, " \t\r\n\"';"), option->value,
                                  sizeof option->value))
             option->value[0] = '\0';
@@ -256,14 +280,18 @@ bool hf_flink_setting_is_called(const char *name, const char *letters)
     return left == 0;
 }
 
+static bool is_cluster_id_of_flink(const char *name)
+{
+    return hf_flink_setting_is_called(name, "kubernetesclusterid") ||
+           hf_flink_setting_is_called(name, "highavailabilityclusterid");
+}
+
 /* Takes a variable, or an entry of a ConfigMap. Its value is a text with settings, or a single
  * setting whose key is the name. */
 static void take_pair(struct reading *r, const char *name, const char *value, bool is_file)
 {
     if (r->option == NULL && hf_flink_setting_is_called(name, "clusterid") && value[0] != '\0')
-        take_id(r, value, strcspn(value, " \t\r\n"),
-                hf_flink_setting_is_called(name, "kubernetesclusterid") ||
-                    hf_flink_setting_is_called(name, "highavailabilityclusterid"));
+        take_id(r, value, strcspn(value, " \t\r\n"), is_cluster_id_of_flink(name));
     if (r->visit != NULL) {
         r->visit(r->arg, name, r->variables);
         r->visit(r->arg, "=", r->variables);
@@ -316,6 +344,7 @@ static const char *field_of(const struct hf_flink_pod *pod, const char *path)
  * known. */
 static void set_variable(struct reading *r, const char *name, const char *value)
 {
+    (void)json_object_del(json_object_get(r->variables, DEFAULTS), name);
     r->failed =
         r->failed || json_object_set_new(r->variables, name,
                                          value != NULL ? json_string(value) : json_null()) != 0;
@@ -356,9 +385,26 @@ static void take_variable(struct reading *r, const json_t *variable)
     }
 }
 
+/* A Secret in `envFrom` can override each earlier variable of the container that has its prefix. */
+static void take_secret(struct reading *r, const json_t *source, json_t *earlier)
+{
+    const char *prefix = hf_json_text(source, "prefix");
+    const char *name;
+    json_t *value;
+
+    note_unread(r, "part of its environment is in Secret %.100s, which is not read",
+                hf_json_text(json_object_get(source, "secretRef"), "name"));
+    json_object_foreach(earlier, name, value)
+    {
+        if (strncmp(name, prefix, strlen(prefix)) == 0)
+            r->failed |= json_object_set(hf_json_member(r->variables, DEFAULTS), name, value) != 0;
+    }
+}
+
 /* `envFrom` comes before `env`, whose variables win in Kubernetes. */
 static void take_environment(struct reading *r, const json_t *container)
 {
+    json_auto_t *from_maps = json_object();
     char name[2 * NAME_MAX_SIZE];
     const json_t *item;
     const char *key;
@@ -367,27 +413,29 @@ static void take_environment(struct reading *r, const json_t *container)
 
     json_array_foreach(json_object_get(container, "envFrom"), i, item)
     {
-        const json_t *secret = json_object_get(item, "secretRef");
-        if (secret != NULL)
-            note_unread(r, "part of its environment is in Secret %.100s, which is not read",
-                        hf_json_text(secret, "name"));
-        /* An empty value is often the default for that of a later Secret. */
-        json_object_foreach(r->variables, key, value)
-        {
-            if (secret != NULL && r->visit != NULL && json_is_string(value) &&
-                json_string_length(value) == 0)
-                r->failed |= json_object_set_new(r->variables, key, json_null()) != 0;
-        }
+        if (json_object_get(item, "secretRef") != NULL)
+            take_secret(r, item, from_maps);
         const json_t *data = map_data(r, json_object_get(item, "configMapRef"));
         json_object_foreach((json_t *)(uintptr_t)data, key, value)
         {
             snprintf(name, sizeof name, "%s%s", hf_json_text(item, "prefix"), key);
             set_variable(r, name, json_string_value(value));
+            r->failed |= json_object_set_new_nocheck(from_maps, name, json_true()) != 0;
         }
     }
     json_array_foreach(json_object_get(container, "env"), i, item)
     {
         take_variable(r, item);
+    }
+    /* The name of a variable can itself be an option. */
+    json_object_foreach(from_maps, key, value)
+    {
+        if (!hf_flink_variable_is_default(r->variables, key))
+            continue;
+        if (hf_flink_setting_is_called(key, "clusterid"))
+            r->out->has_unknown |= is_cluster_id_of_flink(key);
+        else if (r->visit != NULL)
+            take_pair(r, key, "$?", false);
     }
 }
 
@@ -568,7 +616,10 @@ bool hf_flink_settings_value(struct hf_flink_settings *settings, const struct hf
 
     if (files == NULL || !hf_flink_settings_option(settings, pod, &option))
         return false;
-    hf_text_copy(out, size, option.is_set ? hf_text_or(option.value, "$") : "");
+    hf_text_copy(out, size,
+                 !option.is_set      ? ""
+                 : option.is_default ? "$"
+                                     : hf_text_or(option.value, "$"));
     json_object_foreach(option.is_set ? NULL : files, name, text)
     {
         struct hf_flink_conf conf = {0};

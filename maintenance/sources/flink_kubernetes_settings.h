@@ -43,6 +43,9 @@ HF_MUST_USE bool hf_flink_settings_read(struct hf_flink_settings *settings,
  * "FLINK_CFG_HIGH__AVAILABILITY_CLUSTER__ID" both end in "clusterid". */
 bool hf_flink_setting_is_called(const char *name, const char *letters);
 
+/* Whether a Secret can override the known value of a variable in the `environment` of hf_flink_word_visit. */
+bool hf_flink_variable_is_default(const json_t *environment, const char *name);
+
 /* `environment` is {name: value} of the pod's variables so far, with null for an unknown value. */
 typedef void (*hf_flink_word_visit)(void *arg, const char *word, const json_t *environment);
 /* Visits every word in the pod's settings. "$?" stands for an unknown value. The name of a variable and "=" precede
@@ -58,6 +61,7 @@ struct hf_flink_pod_option {
     /* An argument or a variable sets the option, and overrides the files. */
     bool is_set;
     char value[2048]; /* "": it cannot be determined */
+    bool is_default;  /* the value has a variable that a Secret can override */
     bool is_complete; /* all settings of the pod were read */
 };
 

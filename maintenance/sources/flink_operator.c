@@ -255,6 +255,7 @@ static void on_workload_path(void *arg, const struct hf_workload_path *found)
     l.root.self_contained =
         found->is_mention || (found->is_overridden && !hf_uri_is_remote(found->path));
     l.root.activity = found->runs_application ? HF_OF_RUNNING_APPLICATION : HF_OF_IDLE_WORKLOAD;
+    l.root.own_job = found->own_job;
     if (found->cluster_id != NULL) {
         snprintf(cluster, sizeof cluster, "%.*s/%s", (int)strcspn(l.root.cluster, "/"),
                  l.root.cluster, found->cluster_id);
@@ -397,8 +398,8 @@ static enum hf_status list_kind(struct listing *l, const char *group, const char
     return status;
 }
 
-static void add_required(struct listing *l, const char *group, const char *resource,
-                         enum hf_status (*visit)(void *arg, json_t *item))
+static void add_kind(struct listing *l, const char *group, const char *resource,
+                     enum hf_status (*visit)(void *arg, json_t *item))
 {
     struct hf_kube_list list = {.visit = visit};
     struct hf_error err = {0};
@@ -417,42 +418,16 @@ static void add_required(struct listing *l, const char *group, const char *resou
         hf_roots_fail(l->roots, status, "cannot list %s: %s", resource, err.text);
 }
 
-/* Such a kind is not recorded in the scope. An unreadable ConfigMap counts against the Deployments. */
-static void add_optional(struct listing *l, struct hf_unlisted_kinds *unlisted)
-{
-    struct hf_kube_list list = {.visit = visit_workload};
-    struct hf_error err = {0};
-    bool is_narrowed;
-
-    l->resource = "deployments";
-    const enum hf_status status =
-        list_kind(l, l->kind->group, l->kind->resource, &list, &is_narrowed, &err);
-    if (is_narrowed && !hf_kubernetes_scope_is_partial(&l->roots->services.kubernetes, l->resource))
-        hf_unlisted_kinds_add(unlisted->narrowed, l->kind);
-    else if (status == HF_FORBIDDEN && list.code == 403)
-        hf_unlisted_kinds_add(unlisted->forbidden, l->kind);
-    else if (status == HF_INVALID && list.code == 0)
-        hf_unlisted_kinds_add(unlisted->not_in_files, l->kind);
-    else if (status != HF_OK)
-        hf_roots_fail(l->roots, status, "cannot list %s: %s", l->kind->resource, err.text);
-}
-
 static void add_workloads(struct listing *l)
 {
     static const struct hf_workload_kind pods = {"Pod", "/api/v1", "pods", HF_EV_WORKLOAD_OTHER,
-                                                 HF_REQUIRED_ALWAYS};
-    struct hf_unlisted_kinds unlisted = {0};
-    char text[HF_ERROR_TEXT_MAX];
+                                                 false};
 
     for (size_t i = 0; i <= HF_WORKLOAD_KIND_COUNT; i++) {
         l->kind = i < HF_WORKLOAD_KIND_COUNT ? &hf_workload_kinds[i] : &pods;
-        if (l->kind->required != HF_REQUIRED_NEVER)
-            add_required(l, l->kind->group, l->kind->resource, visit_workload);
-        else if (!HF_MUTANT(sources_omit_optional_kinds))
-            add_optional(l, &unlisted);
+        if (!l->kind->is_optional || !HF_MUTANT(sources_omit_optional_kinds))
+            add_kind(l, l->kind->group, l->kind->resource, visit_workload);
     }
-    hf_unlisted_kinds_text(&unlisted, text, sizeof text);
-    hf_roots_warn(l->roots, text);
 }
 
 void hf_flink_operator_add_roots(struct hf_kube_client *client, const char *namespace_,
@@ -467,9 +442,9 @@ void hf_flink_operator_add_roots(struct hf_kube_client *client, const char *name
                         .namespace_ = namespace_,
                         .fallback = fallback};
 
-    add_required(&l, api, "flinkdeployments", visit_job);
-    add_required(&l, api, "flinksessionjobs", visit_job);
-    add_required(&l, api, "flinkstatesnapshots", visit_snapshot);
+    add_kind(&l, api, "flinkdeployments", visit_job);
+    add_kind(&l, api, "flinksessionjobs", visit_job);
+    add_kind(&l, api, "flinkstatesnapshots", visit_snapshot);
     if (workloads != HF_WORKLOAD_ROOTS_NONE)
         add_workloads(&l);
     hf_workload_reader_release(&l.reader);

@@ -1,8 +1,10 @@
 #include "maintenance/sources/flink_workload_paths.h"
 
 #include "backends/kubernetes/kubernetes_json.h"
+#include "base/mutant.h"
 #include "base/text.h"
 #include "maintenance/roots/roots.h"
+#include "maintenance/sources/application_job.h"
 #include "maintenance/sources/restore_words.h"
 
 #include <stdio.h>
@@ -35,13 +37,12 @@ static bool may_start_flink(const json_t *value)
     return false;
 }
 
-/* A resource that repeats an owner which is read too, or that has succeeded and does not start again. */
+/* A resource that repeats an owner which is read too. */
 static bool is_redundant(const struct hf_workload_kind *kind, const json_t *workload)
 {
     static const char *const owners[] = {"FlinkDeployment", "StatefulSet", "Job"};
     const json_t *meta = json_object_get(workload, "metadata");
     const char *owner = hf_json_text(hf_kube_owner(meta), "kind");
-    const json_t *status = json_object_get(workload, "status");
 
     for (size_t i = 0; i < HF_COUNT_OF(owners); i++) {
         if (strcmp(owner, owners[i]) == 0)
@@ -50,9 +51,15 @@ static bool is_redundant(const struct hf_workload_kind *kind, const json_t *work
     if (hf_workload_is_revision(kind->evidence, workload))
         return true;
     /* Only a ReplicaSet that a Deployment has created has that label. */
-    if (strcmp(owner, "ReplicaSet") == 0 &&
-        hf_kube_below(meta, "labels", "pod-template-hash") != NULL)
-        return true;
+    return strcmp(owner, "ReplicaSet") == 0 &&
+           hf_kube_below(meta, "labels", "pod-template-hash") != NULL;
+}
+
+/* It does not start again. */
+static bool has_succeeded(const json_t *workload)
+{
+    const json_t *status = json_object_get(workload, "status");
+
     return json_is_string(json_object_get(status, "completionTime")) ||
            strcmp(hf_json_text(status, "phase"), "Succeeded") == 0;
 }
@@ -128,11 +135,15 @@ static bool is_bystander(const struct hf_flink_pod *pod)
 /* A workload, a pod, or a resource of the operator. */
 struct object {
     const char *kind;
-    const json_t *meta;
+    const json_t *meta, *template_meta;
     struct hf_flink_pod pod;
     /* The operator starts the job, so the pod submits none, and the resource shows its cluster. */
     bool is_resource;
     bool is_running;
+    /* It is a workload or a pod with a JobManager in application mode, and no client. */
+    bool has_application;
+    /* The value of --job-id, or "". */
+    char job_argument[HF_RESTORE_KEY_SIZE];
     /* The values of HF_RESTORE_PATH_ANNOTATION on it and on its pod templates, or else on its owner. NULL: it has none. */
     json_t *annotation;
     /* It or its owner has reported an unknown path. */
@@ -159,7 +170,18 @@ static bool take_annotation(struct object *o, const json_t *annotated)
     return o->annotation != NULL || text[strspn(text, ", \t\r\n")] == '\0';
 }
 
-static void inherit(const struct hf_workload_reader *r, struct object *o)
+/* Both texts have a comma before each value. */
+static bool has_values(const char *all, const char *values)
+{
+    for (const char *at = strstr(all, values); at != NULL; at = strstr(at + 1, values)) {
+        if (strcspn(at + strlen(values), ",") == 0)
+            return true;
+    }
+    return false;
+}
+
+/* Returns whether the object's own annotation adds something to that of its owner. */
+static bool inherit(const struct hf_workload_reader *r, struct object *o)
 {
     const json_t *owner = hf_kube_owner(o->meta);
     char key[KEY_SIZE];
@@ -169,6 +191,8 @@ static void inherit(const struct hf_workload_reader *r, struct object *o)
     o->has_unknown_path = json_is_true(noted);
     if (o->annotation == NULL && json_is_string(noted))
         o->annotation = json_incref(noted);
+    return o->annotation != NULL &&
+           !has_values(hf_text_or(json_string_value(noted), ""), json_string_value(o->annotation));
 }
 
 /* Records it for the objects that it owns, and takes its annotation. False: no memory. */
@@ -188,14 +212,17 @@ static bool note_owner(struct hf_workload_reader *r, struct object *o)
 static void report(struct hf_workload_reader *r, const struct object *o,
                    struct hf_workload_path found)
 {
+    char own_job[HF_APPLICATION_JOB_SIZE];
     struct hf_flink_ids ids = {0};
 
+    if (o->has_application && hf_application_job(&r->settings, &o->pod, o->job_argument, own_job))
+        found.own_job = own_job;
     if (!o->is_resource && (found.path == NULL || found.is_renamed)) {
-        found.cluster_id = hf_text_or(
-            hf_json_text(json_object_get(o->meta, "annotations"), "holdfast.io/cluster-id"), NULL);
-        if (found.cluster_id == NULL && hf_flink_settings_read(&r->settings, &o->pod, &ids) &&
-            ids.is_known)
-            found.cluster_id = json_string_value(json_array_get(ids.ids, 0));
+        const bool is_read = hf_flink_settings_read(&r->settings, &o->pod, &ids);
+        found.cluster_id =
+            hf_text_or(hf_workload_cluster_id(o->meta, o->template_meta),
+                       ids.is_known ? json_string_value(json_array_get(ids.ids, 0)) : NULL);
+        found.runs_application &= found.own_job != NULL && is_read && !ids.has_unknown;
     }
     r->visit(r->arg, &found);
     json_decref(ids.ids);
@@ -231,20 +258,24 @@ static bool visit_paths(struct hf_workload_reader *r, struct object *o)
     bool is_read = hf_flink_settings_visit(&r->settings, pod, hf_restore_words_take, &s, files);
     json_t *is_renamed;
 
-    /* A script can read its variables from a later file. */
-    if (is_read && s.has_unknown_variable && json_object_size(variables) > 0) {
+    /* A script can read its variables and functions from a later file. */
+    if (is_read && s.has_unknown_variable &&
+        (json_object_size(variables) > 0 || s.outline.functions != NULL)) {
+        s.job_id[0] = '\0';
         s.has_unknown_path = false;
         is_read = hf_flink_settings_visit(&r->settings, pod, hf_restore_words_take, &s, files);
     }
     take_arguments(&s, json_object_get(pod->spec, "initContainers"));
     take_arguments(&s, json_object_get(pod->spec, "containers"));
     hf_restore_words_take_files(&s, files);
-    json_decref(s.environment);
+    hf_restore_words_finish(&s);
+    memcpy(o->job_argument, s.job_id, sizeof o->job_argument);
     const bool is_submitted = s.has_client && !o->is_resource;
-    struct hf_workload_path found = {.directory = "",
-                                     .is_submitted = is_submitted,
-                                     .runs_application = o->is_running && !is_submitted &&
-                                                         (o->is_resource || s.has_application)};
+    o->has_application = s.has_application && !s.has_client && !o->is_resource;
+    struct hf_workload_path found = {
+        .directory = "",
+        .is_submitted = is_submitted,
+        .runs_application = o->is_running && (o->is_resource || o->has_application)};
     const bool starts_no_job = !o->is_resource && is_bystander(pod);
     r->is_annotated = o->annotation != NULL;
     if (r->is_annotated) {
@@ -271,14 +302,17 @@ bool hf_flink_workload_paths(struct hf_workload_reader *r, const struct hf_workl
     struct object o = {
         .kind = kind->name,
         .meta = meta,
+        .template_meta = json_object_get(template, "metadata"),
         .pod = {hf_json_text(meta, "namespace"), hf_kube_below(template, "metadata", "labels"),
                 json_object_get(template, "spec")},
         .is_running = is_running(workload)};
     bool is_read =
         take_annotation(&o, workload) && (template == workload || take_annotation(&o, template));
 
-    inherit(r, &o);
-    is_read &= is_redundant(kind, workload) || visit_paths(r, &o);
+    const bool is_annotated_pod =
+        inherit(r, &o) && template == workload && !HF_MUTANT(pods_follow_only_their_owner);
+    is_read &= has_succeeded(workload) || (is_redundant(kind, workload) && !is_annotated_pod) ||
+               visit_paths(r, &o);
     return note_owner(r, &o) && is_read;
 }
 

@@ -110,7 +110,8 @@ static bool is_restore_option(const struct hf_restore_words *s, const char *key,
         return !s->is_in_substitution && !s->lacks_flink &&
                (s->owner == HF_OPTION_OF_FLINK ||
                 (s->owner == HF_OPTION_OF_ANY && !s->has_no_wrapper &&
-                 (may_be_data(path) || (s->is_assigned && path[0] == '$'))));
+                 (may_be_data(path) || ((s->is_assigned || s->outline.calls_wrapper) &&
+                                        (path[0] == '$' || path[0] == '`')))));
     snprintf(nested, sizeof nested, "%s%s", s->section, key);
     return hf_flink_setting_is_called(key, "fromsavepoint") ||
            hf_flink_setting_is_called(key, "executionsavepointpath") ||
@@ -302,19 +303,34 @@ static void take_setting(struct hf_restore_words *s, const struct setting *t)
     const char *path = t->value;
     const char *slash = strrchr(path, '/');
     const char *name = slash != NULL ? slash + 1 : path;
-    /* A program follows an option whose value is empty, and "path/to" is in a usage text. */
-    const bool is_restored = s->comment == HF_IN_CODE && is_restore_option(s, t->key, path) &&
-                             (path[0] == '$' || !is_program(path)) &&
-                             strstr(path, "path/to/") == NULL && strncmp(path, "http://", 7) != 0 &&
-                             strncmp(path, "https://", 8) != 0;
+    /* A program follows an option whose value is empty. */
+    const bool is_restored =
+        s->comment == HF_IN_CODE && is_restore_option(s, t->key, path) &&
+        (path[0] == '$' || !is_program(path)) &&
+        !(s->outline.is_printed && strstr(path, "path/to/") != NULL && t->key[0] == '-') &&
+        strncmp(path, "http://", 7) != 0 && strncmp(path, "https://", 8) != 0;
 
     if (!take_snapshot(s, path) && is_restored && (is_absolute(path) || has_relative_path(s, t)) &&
         !HF_MUTANT(workloads_need_snapshot_names))
         add_path(s, path, true);
     s->lacks_flink &= !is_restored;
+    s->has_variable_path |= is_restored && t->is_adjacent && s->has_variable;
     s->has_unknown_path |= is_restored && t->is_adjacent &&
                            (t->is_computed || is_expression(s, t)) &&
                            (strchr(path, '$') == NULL || !is_savepoint_name(name));
+}
+
+/* Two different values make the ID unknown. */
+static void take_job_id(struct hf_restore_words *s, const struct setting *t)
+{
+    static const char *const keys[] = {"--job-id", "--job-id=", "-jid", "-jid="};
+    const char *key = hf_text_or(strchr(t->key, '-'), "");
+
+    if (s->comment == HF_IN_CODE && t->is_adjacent && is_one_of(key, keys, HF_COUNT_OF(keys)))
+        hf_text_copy(s->job_id, sizeof s->job_id,
+                     t->is_computed || (s->job_id[0] != '\0' && strcmp(s->job_id, t->value) != 0)
+                         ? "$"
+                         : t->value);
 }
 
 static void assign(struct hf_restore_words *s, const struct setting *t)
@@ -362,6 +378,7 @@ static void take_word(struct hf_restore_words *s, const char *word, bool is_comp
         strchr(t.value, '*') != NULL)
         t.is_computed = true;
     take_setting(s, &t);
+    take_job_id(s, &t);
     assign(s, &t);
 }
 
@@ -419,7 +436,9 @@ void hf_restore_words_take(void *arg, const char *word, const json_t *environmen
         json_decref(s->environment);
         s->environment = json_incref((json_t *)(uintptr_t)environment);
     }
+    s->has_failed |= s->comment == HF_IN_CODE && !hf_script_outline_take(&s->outline, word);
     if (word[0] == '\0' || word[0] == '\n') {
+        s->outline.is_in_command &= s->comment == HF_IN_CODE;
         end_line(s, word[0] == '\0');
         return;
     }
@@ -440,12 +459,14 @@ void hf_restore_words_take(void *arg, const char *word, const json_t *environmen
     note_comment(s, word);
     hf_script_word_expand(s->variables, environment, word, &expanded);
     s->has_unknown_variable |= expanded.is_computed;
+    s->has_variable = strchr(word, '$') != NULL;
     s->has_parameter |= expanded.has_parameter;
     for (size_t i = 0; i < expanded.count; i++) {
         take_query(s, expanded.values[i], environment);
         take_embedded(s, expanded.values[i]);
         take_word(s, expanded.values[i], expanded.is_computed);
     }
+    s->has_variable = false;
     if (s->comment != HF_IN_CODE)
         return;
     note_word(s, expanded.values[0]);
@@ -496,6 +517,7 @@ void hf_restore_words_take_files(struct hf_restore_words *s, json_t *files)
         struct hf_script_word expanded = {.count = 0};
         if (path != NULL)
             hf_script_word_expand(s->variables, s->environment, path, &expanded);
+        s->has_variable = path != NULL && strchr(path, '$') != NULL;
         for (size_t i = 0; i < expanded.count; i++) {
             struct setting t = {.key = keys[0],
                                 .is_adjacent = true,
@@ -506,4 +528,14 @@ void hf_restore_words_take_files(struct hf_restore_words *s, json_t *files)
         }
         hf_flink_conf_release(&conf);
     }
+}
+
+void hf_restore_words_finish(struct hf_restore_words *s)
+{
+    s->has_unknown_path |= s->has_variable_path &&
+                           hf_script_outline_has_unread_variables(&s->outline) &&
+                           !HF_MUTANT(scripts_source_nothing);
+    hf_script_outline_release(&s->outline);
+    json_decref(s->environment);
+    s->environment = NULL;
 }

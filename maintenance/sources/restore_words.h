@@ -4,6 +4,7 @@
 #define HF_MAINTENANCE_SOURCES_RESTORE_WORDS_H
 
 #include "gc/files.h"
+#include "maintenance/sources/script_outline.h"
 
 #include <jansson.h>
 #include <stdbool.h>
@@ -24,9 +25,15 @@ struct hf_restore_words {
     bool follows_flink;
     /* A script reads its arguments, as in "$1". */
     bool has_parameter;
+    /* The current word has a variable, and the value of a restore option had one. */
+    bool has_variable, has_variable_path;
     /* Of script_variables.h. */
     json_t *variables;
-    /* That of the last word. The caller releases it. */
+    /* Of script_outline.h. */
+    struct hf_script_outline outline;
+    /* The value of --job-id. "$": it is unknown. */
+    char job_id[HF_RESTORE_KEY_SIZE];
+    /* That of the last word. */
     json_t *environment;
     /* A word starts a JobManager in application mode. */
     bool has_application;
@@ -56,6 +63,8 @@ void hf_restore_words_take_arguments(struct hf_restore_words *s, const json_t *a
                                      size_t first);
 /* Parses Flink's configuration files, given as {name: text}, because words do not show every form of YAML. */
 void hf_restore_words_take_files(struct hf_restore_words *s, json_t *files);
+/* Call it last. It completes `has_unknown_path`, and releases what the other functions have allocated. */
+void hf_restore_words_finish(struct hf_restore_words *s);
 /* Whether the text can be a relative path. Placeholders and the values that templates write for "no path" cannot. */
 bool hf_restore_words_is_relative(const char *text);
 

@@ -3,6 +3,7 @@
 #include "backends/common/json_buf.h"
 #include "base/text.h"
 #include "gc/formats/variables.h"
+#include "maintenance/sources/flink_kubernetes_settings.h"
 
 #include <ctype.h>
 #include <stdio.h>
@@ -27,6 +28,7 @@ static bool get_variable(const void *arg, const char *name, const char **out_val
                      ? own
                      : json_string_value(inherited);
     lookup->word->is_computed |= *out_value == NULL || json_is_null(inherited) ||
+                                 hf_flink_variable_is_default(lookup->environment, name) ||
                                  json_object_get(variable, "computed") != NULL;
     lookup->word->has_parameter |= name[0] >= '0' && name[0] <= '9';
     return *out_value != NULL;

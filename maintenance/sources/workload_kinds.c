@@ -1,21 +1,21 @@
 #include "maintenance/sources/workload_kinds.h"
 
 #include "backends/kubernetes/kubernetes_json.h"
+#include "base/text.h"
 
-#include <stdio.h>
 #include <string.h>
 
 const struct hf_workload_kind hf_workload_kinds[HF_WORKLOAD_KIND_COUNT] = {
-    {"Deployment", "/apis/apps/v1", "deployments", HF_EV_DEPLOYMENT, HF_REQUIRED_ALWAYS},
-    {"StatefulSet", "/apis/apps/v1", "statefulsets", HF_EV_STATEFUL_SET, HF_REQUIRED_ALWAYS},
-    {"CronJob", "/apis/batch/v1", "cronjobs", HF_EV_CRON_JOB, HF_REQUIRED_FOR_ROOTS},
-    {"Job", "/apis/batch/v1", "jobs", HF_EV_BATCH_JOB, HF_REQUIRED_ALWAYS},
+    {"Deployment", "/apis/apps/v1", "deployments", HF_EV_DEPLOYMENT, false},
+    {"StatefulSet", "/apis/apps/v1", "statefulsets", HF_EV_STATEFUL_SET, false},
+    {"CronJob", "/apis/batch/v1", "cronjobs", HF_EV_CRON_JOB, true},
+    {"Job", "/apis/batch/v1", "jobs", HF_EV_BATCH_JOB, false},
     {"DeploymentConfig", "/apis/apps.openshift.io/v1", "deploymentconfigs", HF_EV_DEPLOYMENT_CONFIG,
-     HF_REQUIRED_ALWAYS},
-    {"DaemonSet", "/apis/apps/v1", "daemonsets", HF_EV_DAEMON_SET, HF_REQUIRED_NEVER},
-    {"ReplicaSet", "/apis/apps/v1", "replicasets", HF_EV_REPLICA_SET, HF_REQUIRED_NEVER},
+     false},
+    {"DaemonSet", "/apis/apps/v1", "daemonsets", HF_EV_DAEMON_SET, true},
+    {"ReplicaSet", "/apis/apps/v1", "replicasets", HF_EV_REPLICA_SET, true},
     {"ReplicationController", "/api/v1", "replicationcontrollers", HF_EV_REPLICATION_CONTROLLER,
-     HF_REQUIRED_NEVER},
+     true},
 };
 
 const json_t *hf_workload_template(const json_t *workload)
@@ -26,6 +26,14 @@ const json_t *hf_workload_template(const json_t *workload)
     return template != NULL ? template : workload;
 }
 
+const char *hf_workload_cluster_id(const json_t *meta, const json_t *template_meta)
+{
+    static const char key[] = "holdfast.io/cluster-id";
+
+    return hf_text_or(hf_json_text(json_object_get(meta, "annotations"), key),
+                      hf_json_text(json_object_get(template_meta, "annotations"), key));
+}
+
 bool hf_workload_is_revision(enum hf_ev_workload_kind kind, const json_t *workload)
 {
     const char *owner = hf_json_text(hf_kube_owner(json_object_get(workload, "metadata")), "kind");
@@ -33,26 +41,4 @@ bool hf_workload_is_revision(enum hf_ev_workload_kind kind, const json_t *worklo
     return kind == HF_EV_REPLICA_SET
                ? strcmp(owner, "Deployment") == 0
                : kind == HF_EV_REPLICATION_CONTROLLER && strcmp(owner, "DeploymentConfig") == 0;
-}
-
-void hf_unlisted_kinds_add(char list[HF_KIND_LIST_SIZE], const struct hf_workload_kind *kind)
-{
-    const size_t used = strlen(list);
-
-    snprintf(list + used, HF_KIND_LIST_SIZE - used, "%s%s", used > 0 ? ", " : "", kind->resource);
-}
-
-void hf_unlisted_kinds_text(const struct hf_unlisted_kinds *kinds, char *out, size_t size)
-{
-    const char *const parts[][2] = {{kinds->forbidden, "(no permission to list them)"},
-                                    {kinds->narrowed, "of other namespaces (no permission)"},
-                                    {kinds->not_in_files, "(not in the files)"}};
-
-    out[0] = '\0';
-    for (size_t i = 0; i < HF_COUNT_OF(parts); i++) {
-        const size_t used = strlen(out);
-        if (parts[i][0][0] != '\0')
-            snprintf(out + used, size - used, "%s%s %s", used > 0 ? "; " : "", parts[i][0],
-                     parts[i][1]);
-    }
 }

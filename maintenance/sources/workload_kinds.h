@@ -14,27 +14,19 @@ struct hf_workload_kind {
     const char *group;
     const char *resource;
     enum hf_ev_workload_kind evidence;
-    /* The readers that must be able to list it. The RBAC roles of version 0.8.0 lack the other kinds, so a missing
-     * permission for those is only a warning. */
-    enum { HF_REQUIRED_ALWAYS, HF_REQUIRED_FOR_ROOTS, HF_REQUIRED_NEVER } required;
+    /* The RBAC roles of version 0.8.0 may lack it, so a scan that deletes nothing only warns of a missing permission. */
+    bool is_optional;
 };
 
-enum { HF_WORKLOAD_KIND_COUNT = 8, HF_KIND_LIST_SIZE = 96 };
+enum { HF_WORKLOAD_KIND_COUNT = 8 };
 /* The first is the Deployment. A kind precedes those that it creates. */
 extern const struct hf_workload_kind hf_workload_kinds[HF_WORKLOAD_KIND_COUNT];
 
 /* A pod is its own template. */
 const json_t *hf_workload_template(const json_t *workload);
+/* The annotation holdfast.io/cluster-id of a workload, or else of its pod template. "": there is none. */
+const char *hf_workload_cluster_id(const json_t *meta, const json_t *template_meta);
 /* Whether it is a current or an earlier revision of a Deployment or a DeploymentConfig. */
 bool hf_workload_is_revision(enum hf_ev_workload_kind kind, const json_t *workload);
-
-/* The kinds that were not required and not listed, by cause. Zeroed at first. */
-struct hf_unlisted_kinds {
-    char forbidden[HF_KIND_LIST_SIZE], narrowed[HF_KIND_LIST_SIZE], not_in_files[HF_KIND_LIST_SIZE];
-};
-/* Appends the kind's resource to one of those members. */
-void hf_unlisted_kinds_add(char list[HF_KIND_LIST_SIZE], const struct hf_workload_kind *kind);
-/* Writes the text of the warning; "" if all kinds were listed. */
-void hf_unlisted_kinds_text(const struct hf_unlisted_kinds *kinds, char *out, size_t size);
 
 #endif

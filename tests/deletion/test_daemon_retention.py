@@ -565,8 +565,6 @@ class DaemonRetention(Retention):
         (declared, _), (ended, _) = self.ended(self.cp1), self.ended(self.cp1, JOB_B)
         self.kubernetes.add_workload("deployments", "orders", {"args": ["standalone-job", "--fromSavepoint", self.uri(declared)]})
         self.kubernetes.add_workload("deployments", "standby", {"args": ["sh", "-c", "flink run -s $(latest.sh) a.jar"]})
-        self.kubernetes.api.forbidden_plurals.add("replicasets")  # as in a role of version 0.8.0
-        self.addCleanup(self.kubernetes.api.forbidden_plurals.clear)
         self.clock.advance(wall=40 * DAY)
         self.configure({"retention.ha-services": "kubernetes", "orphans.kubernetes": "true", "orphans.kubernetes.kubeconfig": self.sandbox.kubeconfig,
                         "orphans.watch": "false", "orphans.interval": "1d"})
@@ -574,8 +572,12 @@ class DaemonRetention(Retention):
         self.assertRegex(read(self.daemon.log), b"retention.waiting_job .*default/standby")
         self.assert_intact(ended)
         self.kubernetes.api.resources["deployments", "standby"]["metadata"]["annotations"] = {"holdfast.io/restore-path": "none"}
+        self.kubernetes.api.forbidden_plurals.add("replicasets")  # as in a role of version 0.8.0
+        self.addCleanup(self.kubernetes.api.forbidden_plurals.clear)
         self.assertIn("replicasets", json.dumps(self.turn()))
-        self.assertRegex(read(self.daemon.log), b"retention.not_checked .*replicasets")
+        self.assert_intact(ended)
+        self.kubernetes.api.forbidden_plurals.clear()
+        self.turn()
         self.assert_intact(declared)
         self.assert_deleted(ended)
 

@@ -10,8 +10,11 @@ class OrphanPolicy(Scenario):
 
     def setUp(self):
         super().setUp()
+        self.begin({})
+
+    def begin(self, settings):
         self.sandbox.reset({"orphans.policy": "clean", "orphans.state-dir": self.sandbox.state_directory("daemon") + "/orphans", "orphans.interval": "1s",
-                            "orphans.watch": "false", "orphans.kubernetes": "true", "orphans.kubernetes.kubeconfig": self.sandbox.kubeconfig}, door=True)
+                            "orphans.watch": "false", "orphans.kubernetes": "true", "orphans.kubernetes.kubeconfig": self.sandbox.kubeconfig, **settings}, door=True)
         self.store_job(self.kubernetes, "orders", JOB_A, self.checkpoint(f"{self.cp1}/{JOB_A}", 1))
         job = self.kubernetes.jobs("orders")[JOB_A]
         self.files = job.graph_file, job.checkpoints[0].handle_file
@@ -24,6 +27,29 @@ class OrphanPolicy(Scenario):
     def test_control_the_daemon_deletes_the_files_of_an_orphan(self):
         self.let_the_daemon_clean()
         self.assert_deleted(*self.files)
+
+    def assert_not_cleaned(self, case):
+        self.wait(HOUR)
+        self.wait(HOUR)
+        self.assertEqual(list(self.kubernetes.jobs("orders")), [JOB_A], self.explain(str(case)))
+
+    def test_the_daemon_cleans_nothing_with_an_older_role(self):
+        self.kubernetes.api.forbidden_plurals.add("replicasets")
+        self.addCleanup(self.kubernetes.api.forbidden_plurals.clear)
+        self.assert_not_cleaned("")
+        self.kubernetes.api.forbidden_plurals.clear()
+        self.let_the_daemon_clean()
+
+    def test_the_daemon_finds_an_owner_in_another_namespace(self):
+        self.addCleanup(self.kubernetes.api.namespaced_only.clear)
+        for namespaces, namespaced in ("default", ()), ("default,empty", ("deployments",)):
+            self.begin({"orphans.kubernetes.namespace": namespaces})
+            self.kubernetes.api.namespaced_only.update(namespaced)
+            self.kubernetes.add_workload("deployments", "owner", {"args": ["standalone-job", "-Dkubernetes.cluster-id=orders", "-Dkubernetes.namespace=default"]})
+            self.kubernetes.api.resources["deployments", "owner"]["metadata"]["namespace"] = "empty"
+            self.assert_not_cleaned(namespaces)
+            del self.kubernetes.api.resources["deployments", "owner"]
+            self.let_the_daemon_clean()
 
     def test_the_daemon_keeps_the_files_of_an_orphan_that_its_zookeeper_tree_references(self):
         for (job, number), value in self.kubernetes.entries("orders").items():

@@ -14,6 +14,10 @@ from tests.deletion.scenario import JOB_A, JOB_B, PluginJob
 from tests.deletion.test_daemon_records import WithRecorder
 from tests.deletion.test_retention import JOB_C, MONTH
 
+#: For each source, the options of a JobManager in application mode whose job is JOB_A in the cluster blue.
+OWN_JOB = {source: [f"-Dhigh-availability.type={service}", "-Dhigh-availability.cluster-id=blue", "-Dkubernetes.cluster-id=blue", "--job-id", JOB_A]
+           for source, service in (("holdfast", "io.holdfast.flink.HoldfastHaServicesFactory"), ("kubernetes", "kubernetes"), ("zookeeper", "zookeeper"))}
+
 
 class WithRenamedPaths(WithRecorder):
     def start(self, source, path, is_listed=False):
@@ -187,7 +191,6 @@ class RenamedPaths(WithRenamedPaths):
             self.assert_kept(used, is_kept, case)
 
     def test_a_workload_keeps_it_until_its_cluster_has_a_checkpoint(self):
-        cluster_id = "-Dkubernetes.cluster-id=blue"
         for case in ((["standalone-job", "--fromSavepoint", "PATH"], "", False, True),
                      (["sh", "-c", "bin/standalone-job.sh start-foreground -s $SETTING"], "PATH", False, True),
                      (["standalone-job", "-Dexecution.state-recovery.path=PATH"], "", False, True),
@@ -205,8 +208,8 @@ class RenamedPaths(WithRenamedPaths):
                      (["curl", "-d", '{"savepointPath":"PATH"}'], "", False, True),
                      (["flink", "stop", "--savepointPath", "PATH"], "", False, False),
                      (["sh", "-c", 'start() { flink run -s "$FROM"; }', "FROM=PATH"], "", False, True),
-                     (["flink", "run", cluster_id, "-s", "PATH"], "", True, True),
-                     (["standalone-job", cluster_id, "-s", "PATH"], "", True, False),
+                     (["flink", "run", *OWN_JOB["kubernetes"], "-s", "PATH"], "", True, True),
+                     (["standalone-job", *OWN_JOB["kubernetes"], "-s", "PATH"], "", True, False),
                      (["sh", "-c", "ln -s PATH /a; standalone-job.sh -Dstate.savepoints.dir=PATH"], "", False, False)):
             arguments, setting, has_checkpoint, is_kept = case
             path, used, _ = self.renamed()
@@ -248,7 +251,7 @@ class RenamedPaths(WithRenamedPaths):
             if kind == "resource":
                 self.resource(path)
             else:
-                self.kubernetes.add_workload("deployments", "orders", {"args": ["standalone-job", "-Dkubernetes.cluster-id=blue", "-s", path]})
+                self.kubernetes.add_workload("deployments", "orders", {"args": ["standalone-job", *OWN_JOB["holdfast"], "-s", path]})
                 self.kubernetes.api.resources["deployments", "orders"]["status"] = {"readyReplicas": 1}
             self.expire()
             self.assertIn("2 savepoint(s)", self.expire("--unclaimed").output)

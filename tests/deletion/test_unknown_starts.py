@@ -6,7 +6,7 @@ from pathlib import Path
 
 from tests.deletion.clock import DAY
 from tests.deletion.scenario import JOB_A, JOB_B, PluginJob
-from tests.deletion.test_renamed_paths import WithRenamedPaths
+from tests.deletion.test_renamed_paths import OWN_JOB, WithRenamedPaths
 from tests.deletion.test_retention import JOB_C
 
 COMPUTED = ["sh", "-c", "standalone-job.sh -Dkubernetes.cluster-id=blue -s $(latest.sh)"]
@@ -91,12 +91,38 @@ class UnknownStarts(WithRenamedPaths):
         for (source, ready, role, is_kept), path in itertools.product(cases, ("$(latest.sh)", "/restore")):
             _, used, _ = self.renamed()
             program = {"client": "flink run", "session": "sql-client.sh"}.get(role, "standalone-job.sh")
-            self.standby(arguments=["sh", "-c", f"{program} -Dkubernetes.cluster-id=blue -Dexecution.savepoint.path={path}"])["status"] = {"readyReplicas": ready}
+            self.standby(arguments=["sh", "-c", f"{program} {' '.join(OWN_JOB[source])} -Dexecution.savepoint.path={path}"])["status"] = {"readyReplicas": ready}
             if source == "holdfast":
                 PluginJob(self, "blue", JOB_A, self.cp1).complete(1)
             else:
                 self.store_job(getattr(self, source), "blue", JOB_A, self.checkpoint(f"{self.cp1}/{JOB_A}", 2))
             self.assert_kept(used, is_kept, (source, ready, role, path))
+
+    def test_only_a_checkpoint_of_its_own_job_ends_the_protection(self):
+        derived = "00000000002e305a" + "0" * 16  # the hash of "blue"
+        service, *named, option, _ = OWN_JOB["kubernetes"]
+        for case in (("kubernetes", JOB_A, [service, *named, option, JOB_B], True), ("kubernetes", JOB_A, [service, *named], True), ("kubernetes", derived, [service, *named], False),
+                     ("kubernetes", derived, [service, *named, "--job-id=$(ID)"], True), ("kubernetes", derived, [service, named[1]], True),
+                     ("kubernetes", JOB_A, [service, *named, "-D$internal.pipeline.job-id=" + JOB_A], False), ("kubernetes", JOB_A, [*named, option, JOB_A], True),
+                     ("kubernetes", JOB_A, [*OWN_JOB["kubernetes"], "-Dkubernetes.namespace=staging"], True), ("zookeeper", JOB_A, OWN_JOB["kubernetes"], True),
+                     ("holdfast", JOB_A, [*OWN_JOB["holdfast"], "-Dholdfast.namespace=staging"], True), ("kubernetes", JOB_A, OWN_JOB["holdfast"], True)):
+            source, job, options, is_kept = case
+            _, used, _ = self.renamed()
+            self.standby(arguments=["standalone-job", *options, "-s", "$(FROM)"])["status"] = {"readyReplicas": 1}
+            if source == "holdfast":
+                PluginJob(self, "blue", job, self.cp1).complete(1)
+            else:
+                self.store_job(getattr(self, source), "blue", job, self.checkpoint(f"{self.cp1}/{job}", 2))
+            self.assert_kept(used, is_kept, case)
+
+    def test_an_annotation_on_one_pod_of_a_workload_counts(self):
+        for owner, labels in ("StatefulSet", {}), ("Job", {}), ("ReplicaSet", {"pod-template-hash": "1"}):
+            self.sandbox.reset({})
+            used, other = self.savepoints()
+            self.kubernetes.api.store("pods", {"metadata": {"name": "orders-0", "labels": labels, "ownerReferences": [{"kind": owner, "name": "orders"}],
+                                                            "annotations": {"holdfast.io/restore-path": self.uri(used)}}, "spec": {"containers": []}})
+            self.expire()
+            self.assertEqual(self.exists(used, other), [True, False], self.explain(owner))
 
     def test_unclaimed_overrides_no_workload_and_all_are_named(self):
         _, used, _ = self.renamed()
@@ -158,6 +184,25 @@ class UnknownStarts(WithRenamedPaths):
             self.assertEqual(self.holdfast("checkpoints", "delete", checkpoint, "--ended", "--unclaimed", *self.sources(), "--apply", "--yes").code, 5, self.explain(""))
             self.assertIn("default/orders", self.holdfast("clusters", "delete", "green", "--with-files", "--unclaimed", "--kubernetes", "--yes").output)
             self.assertEqual(self.exists(checkpoint, retained), [True, True], self.explain(str(annotation)))
+
+    def test_a_checkpoint_without_a_time_is_not_deleted(self):
+        checkpoint, _ = self.ended(self.cp1, JOB_C)
+        self.standby()
+        os.utime(checkpoint + "/_metadata", (0, 0))
+        self.assertEqual(self.holdfast("checkpoints", "delete", checkpoint, "--ended", *self.sources(), "--apply", "--yes").code, 5, self.explain(""))
+
+    def test_a_mirror_whose_source_cannot_be_searched_is_not_deleted(self):
+        self.checkpoint(f"{self.cp2}/{JOB_C}", 1)
+        self.prepare("checkpoints", "mirror", self.uri(self.cp2), f"file:{self.storage.root}/mirror", *self.sources())
+        record, = Path(self.storage.root, "mirror").rglob("*Z-1-*.json")
+        record.write_text(record.read_text().replace(self.cp2, "unknown://other/state").replace("file:unknown", "unknown").replace("file://unknown", "unknown"))
+        self.storage.snapshot()
+        self.clock.advance(wall=DAY)
+        deletion = "checkpoints", "delete", str(record.parent), "--ended", *self.sources(), "--apply", "--yes"
+        self.assertIn("not checked: whether a job uses its files", self.holdfast(*deletion).output)
+        self.standby()
+        result = self.holdfast(*deletion, "--unclaimed")
+        self.assertEqual((result.code, "default/orders" in result.output, record.exists()), (5, True, True), self.explain(""))
 
     def test_a_purge_keeps_a_trashed_checkpoint_and_its_shared_files(self):
         for storage, is_annotated, is_swept in itertools.product(STORAGES, (False, True), (False, True)):

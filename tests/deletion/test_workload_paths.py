@@ -8,10 +8,11 @@ from pathlib import Path
 
 from tests.deletion.clock import DAY
 from tests.deletion.scenario import JOB_A, JOB_B, PluginJob
-from tests.deletion.test_renamed_paths import WithRenamedPaths
+from tests.deletion.test_renamed_paths import OWN_JOB, WithRenamedPaths
 
 KINDS = (("replicasets", None, True), ("replicasets", "Rollout", True), ("replicasets", "Deployment", False), ("daemonsets", None, True),
          ("replicationcontrollers", None, True), ("replicationcontrollers", "DeploymentConfig", False), ("cronjobs", None, True))
+DEFAULTS, SECRET = {"configMapRef": {"name": "defaults"}}, {"secretRef": {"name": "a"}}
 
 
 def owned_by(kind, name="orders"):
@@ -56,7 +57,7 @@ class WorkloadPaths(WithRenamedPaths):
 
     def test_a_relative_restore_path_keeps_nothing_once_its_job_has_a_checkpoint(self):
         _, used, _ = self.renamed()
-        self.workload(["standalone-job", "-Dkubernetes.cluster-id=blue", "-s", "restore"])["status"] = {"readyReplicas": 1}
+        self.workload(["standalone-job", *OWN_JOB["holdfast"], "-s", "restore"])["status"] = {"readyReplicas": 1}
         PluginJob(self, "blue", JOB_A, self.cp1).complete(1)
         self.assertEqual(self.expire().code, 0, self.explain(""))
         self.assert_deleted(used + "/_metadata")
@@ -111,6 +112,10 @@ class WorkloadPaths(WithRenamedPaths):
                      (["sh", "-c", 'A=$(cat last)\nOPTIONS="-s $A"\nflink run $OPTIONS a.jar'], 0, True),
                      (["sh", "-c", 'printf "execution.savepoint.path: %s" "$FROM" >>config.yaml'], 0, True),
                      (["curl", "http://jm/jars/a/run?savepointPath=$(FROM)&parallelism=2"], 0, True),
+                     (["sh", "-c", 'start(){ standalone-job.sh "$@"; }\nstart -s "$(cat /s/p)"'], 0, True),
+                     (["sh", "-c", 'main() { start -d -s $FROM; }; function start { flink run "$@"; }; main'], 0, True),
+                     (["sh", "-c", 'exec /opt/submit.sh \\\n -s `latest`'], 0, True), (["/opt/submit.sh", "-s", "$(FROM)"], 0, True),
+                     (["sh", "-c", 'log() { echo; }; log a; stat -s $FROM; curl -s $FROM/a.sh'], 0, False),
                      (["sh", "-c", "kill -s $SIGNAL 1; flink run -p $FROM a.jar"], 0, False)):
             _, used, _ = self.renamed()
             workload = self.workload(case[0])
@@ -126,13 +131,39 @@ class WorkloadPaths(WithRenamedPaths):
             self.kubernetes.add_workload("deployments", "orders", container)
             self.assert_kept(checkpoint, True, container)
 
+    def test_a_literal_default_that_a_secret_can_override_keeps_every_snapshot(self):
+        for name, sources, variables, is_kept in (("FROM", [DEFAULTS, SECRET], [], True), ("FROM_SAVEPOINT", [DEFAULTS, SECRET], [], True), ("FROM", [SECRET, DEFAULTS], [], False),
+                                                  ("FROM", [DEFAULTS, {**SECRET, "prefix": "S3_"}], [], False), ("FROM", [DEFAULTS, SECRET], ["FROM"], False)):
+            _, used, other = self.renamed()
+            self.kubernetes.api.store("configmaps", {"metadata": {"name": "defaults"}, "data": {name: other}})
+            self.kubernetes.add_workload("deployments", "orders", {"envFrom": sources, "env": [{"name": each, "value": other} for each in variables],
+                                                                   "args": ["standalone-job", *("-s", "$(FROM)") * (name == "FROM")]})
+            self.assert_kept(used, is_kept, (name, sources, variables))
+            self.assert_intact(other)
+
+    def test_a_literal_default_that_a_sourced_file_can_override_keeps_every_snapshot(self):
+        for script, is_kept in (("source /vault/restore", True), ("set -a; . /secret/env; set +a", True), ("[ -f /a ] && . /a", True), ("if [ -f /a ]; then . /a; fi", True),
+                                ("export $(cat /a | xargs)", True), ('eval "$(vault env)"', True), (". /conf/env.sh; . /secret/env.sh", True), ("source <(vault env)", True),
+                                (". /conf/env.sh", False), ('. "$(dirname "$0")/env.sh"', False), ("find . /a; export A=$(date) # source /a", False)):
+            _, used, other = self.renamed()
+            self.kubernetes.api.store("configmaps", {"metadata": {"name": "conf"}, "data": {"env.sh": "A=b"}})
+            self.kubernetes.add_workload("deployments", "orders", {"args": ["sh", "-c", script + '\nstandalone-job.sh -s "$FROM"'], "env": [{"name": "FROM", "value": other}]},
+                                         [{"name": "conf", "configMap": {"name": "conf"}}])
+            self.assert_kept(used, is_kept, script)
+
+    def test_a_path_like_that_of_a_usage_text_counts_unless_it_is_printed(self):
+        for arguments in ["standalone-job", "-s", "/mnt/path/to/restore"], ["sh", "-c", 'echo "execution.savepoint.path: /path/to/a" >>config.yaml']:
+            _, used, _ = self.renamed()
+            self.workload(arguments)
+            self.assert_kept(used, True, arguments)
+
     def test_replica_sets_are_read_in_the_namespace_that_permits_it(self):
         _, used, _ = self.renamed()
         self.workload(["standalone-job", "-s", used], "replicasets")
         self.kubernetes.api.namespaced_only.add("replicasets")
         self.addCleanup(self.kubernetes.api.namespaced_only.clear)
         result = self.prepare("gc", "run", "--folder", self.storage.root, "--savepoints-older-than", "30d", "--holdfast", "--kubernetes", "--apply", "--yes")
-        self.assertIn("replicasets of other namespaces", result.output)
+        self.assertIn("replicasets outside namespace default", result.output)
         self.assert_intact(used)
 
     def test_a_resource_keeps_the_snapshots_in_its_arguments_and_pod_templates(self):
@@ -239,22 +270,52 @@ class WorkloadPaths(WithRenamedPaths):
             self.kubernetes.add_workload("deployments", "orders", container, [{"name": "conf", "configMap": {"name": "conf"}}])
             self.assertEqual(self.clean_orphan().code, 5, self.explain(str(container)))
 
-    def test_a_chore_or_an_older_role_does_not_keep_an_orphan(self):
+    def test_a_cron_job_with_an_unreadable_cluster_id_keeps_an_orphan_unless_it_is_a_chore(self):
+        for container, code in (({"args": ["holdfast", "prune", "s3://bucket/flink"]}, 0), ({"image": "registry:5000/a/kubectl:1.30", "args": ["-n", "flink"]}, 0),
+                                ({"image": "a/flink-holdfast:1.20"}, 5), ({"image": "orders", "args": ["--flink"]}, 5)):
+            self.renamed()
+            self.start("kubernetes", self.cp2)
+            self.kubernetes.add_workload("cronjobs", "orders", container)
+            self.assertEqual(self.clean_orphan().code, code, self.explain(str(container)))
+
+    def test_a_cluster_id_on_the_pod_template_counts(self):
         self.start("kubernetes", self.cp2)
-        self.workload(["holdfast", "prune", "s3://bucket/flink"], "cronjobs")
+        self.workload(["/start"])["spec"]["template"]["metadata"] = {"annotations": {"holdfast.io/cluster-id": "blue"}}
+        self.assertIn("(suspended)", self.clean_orphan().output)
+
+    def test_a_secret_can_override_the_cluster_id_of_an_earlier_config_map(self):
+        self.start("kubernetes", self.cp2)
+        self.kubernetes.api.store("configmaps", {"metadata": {"name": "defaults"}, "data": {"ID": "example", "KUBERNETES_CLUSTER_ID": "example"}})
+        for arguments in [], ["-Dkubernetes.cluster-id=$(ID)"]:
+            self.kubernetes.add_workload("deployments", "orders", {"args": ["standalone-job", *arguments], "envFrom": [DEFAULTS, SECRET]})
+            self.assertEqual(self.clean_orphan().code, 5, self.explain(str(arguments)))
+
+    def test_an_older_role_finds_orphans_but_deletes_none(self):
+        self.start("kubernetes", self.cp2)
         self.forbid("daemonsets")
         self.forbid("replicasets")
-        result = self.clean_orphan()
-        self.check(result.code == 0 and "daemonsets, replicasets (no permission" in result.output, "no warning")
+        for result in self.clean_orphan(), self.holdfast("orphans", "clean", "--all", "--kubernetes", "--yes"):
+            self.assertEqual((result.code, "not checked: daemonsets" in result.output, bool(self.kubernetes.entries("blue"))), (8, True, True), self.explain(""))
+        self.holdfast("orphans", "list", "--kubernetes")
+        self.clock.advance(wall=DAY)
+        self.assertRegex(self.holdfast("orphans", "list", "--kubernetes").output, r"(?s)(?=.*(leftover|broken)-)(?=.*daemonsets, replicasets \(no permission)")
 
-    def test_an_older_role_without_replica_sets_only_causes_a_warning(self):
-        self.renamed()
-        self.expire()  # records its scope
+    def test_an_older_role_deletes_no_snapshot(self):
+        for plural in "daemonsets", "replicasets", "replicationcontrollers":
+            _, used, _ = self.renamed()
+            self.kubernetes.api.forbidden_plurals.clear()
+            self.forbid(plural)
+            result = self.expire()
+            self.check(result.code == 8 and f"not checked: {plural}" in result.output, "no refusal")
+            self.assert_intact(used)
+
+    def test_an_older_role_does_not_stop_the_copies_of_a_mirror(self):
         self.forbid("replicasets")
-        savepoint = self.savepoint("savepoint-cccccc-0123456789ab", days=40)
-        result = self.expire()
-        self.check(result.code == 0 and "not checked: replicasets" in result.output, "no warning")
-        self.assert_deleted(savepoint + "/_metadata")
+        for number in 1, 2:
+            self.checkpoint(f"{self.cp2}/{JOB_A}", number)
+            self.clock.advance(wall=DAY)
+            self.holdfast("checkpoints", "mirror", self.uri(self.cp2), f"file:{self.storage.root}/mirror", "--keep", "1", *self.kubernetes.options)
+        self.assertEqual(len(list(Path(self.storage.root, "mirror").rglob("_metadata"))), 2, self.explain(""))
 
     def test_a_permanent_sweep_only_warns_without_the_permission_for_workloads(self):
         leaked = self.state_file(f"{self.cp1}/{JOB_A}/shared")

@@ -1052,7 +1052,7 @@ class Looking(Running):
         self.assertEqual(self.pod.said("HTTP 403.*all-rights|all-rights.*HTTP 403"), [])
 
     def test_nothing_is_cleaned_without_any_right_to_look(self):
-        optional = "cronjobs", "daemonsets", "replicasets", "replicationcontrollers", "flinkstatesnapshots"  # earlier roles lack them
+        optional = "flinkstatesnapshots",  # it owns no cluster
         looks = sorted((key, verb) for key, verbs in LOOKING.items() for verb in verbs - {"watch"} if key[1] not in optional)
         for number, (key, verb) in enumerate(looks):
             left = None

@@ -44,7 +44,7 @@ def server():
 
 def rules_to(*verbs):
     """Of a Role: to do that with all that is looked at."""
-    looked_at = [("", ["configmaps", "pods"]), ("apps", ["deployments", "statefulsets"]), ("batch", ["jobs"]),
+    looked_at = [("", ["configmaps", "pods", "replicationcontrollers"]), ("apps", ["deployments", "statefulsets", "daemonsets", "replicasets"]), ("batch", ["jobs", "cronjobs"]),
                  ("apps.openshift.io", ["deploymentconfigs"]), ("flink.apache.org", ["flinkdeployments", "flinksessionjobs"])]
     return [{"apiGroups": [group], "resources": resources, "verbs": verbs} for group, resources in looked_at]
 
