@@ -66,12 +66,13 @@ struct copying {
     uv_loop_t loop;
     struct side from;
     struct side to;
-    uint64_t present;            /* objects that `to` had at the start, without the mark */
-    bool has_mark;               /* `to` has one */
-    uint64_t copied_ms;          /* when `from` was created as a copy; 0: it is none */
-    char witness[48];            /* the name of the test object in `to`; "": there is none */
-    struct hf_store_fence fence; /* of `from` */
-    struct hf_buf note;          /* of a move to `to` */
+    uint64_t present;                  /* objects that `to` had at the start, without the mark */
+    bool has_mark;                     /* `to` has one */
+    uint64_t copied_ms;                /* when `from` was created as a copy; 0: it is none */
+    char witness[48];                  /* the name of the test object in `to`; "": there is none */
+    struct hf_store_fence fence;       /* of `from` */
+    struct hf_store_contents contents; /* of `from` */
+    struct hf_buf note;                /* of a move to `to` */
 };
 
 /* ---------------------------------------------------------------------------- calls that wait */
@@ -178,6 +179,7 @@ static enum hf_status copy_large(struct copying *c, const char *name, struct hf_
         status = hash_of(c, &c->to, name, &found, err);
     if (status != HF_OK)
         return status;
+    hf_store_contents_verify(&c->contents, name, wanted);
     return object_judged(c, name, wrote, hf_hash_equal(&wanted, &found), c->from.call.req.size,
                          err);
 }
@@ -202,6 +204,9 @@ static enum hf_status slots_copy(struct copying *c, struct hf_error *err)
                                         "%.200s: %.100s was removed or changed during the copy; "
                                         "stop all daemons that use this store",
                                         c->from.name, slot->name);
+        if (slot->status == HF_OK)
+            hf_store_contents_verify(&c->contents, slot->name,
+                                     hf_hash_of(hf_buf_bytes(&read->data)));
         if (slot->status == HF_OK)
             hf_blob_create(c->to.blob, &slot->to.req, slot->name, hf_buf_bytes(&read->data),
                            hf_blob_waited_cb);
@@ -550,12 +555,14 @@ static bool note_encode(struct copying *c)
 static enum hf_status check_fence(struct copying *c, struct hf_error *err)
 {
     c->fence = (struct hf_store_fence){
-        .loop = &c->loop, .blob = c->from.blob, .checks_log = c->copy->moves && c->mode != COUNT};
+        .loop = &c->loop,
+        .blob = c->from.blob,
+        .contents = c->copy->moves && c->mode != COUNT ? &c->contents : NULL};
     enum hf_status status = hf_store_fence_find(&c->fence, err);
 
     if (status == HF_CORRUPT && c->copy->moves)
         return hf_error_wrap(err, status,
-                             "%.200s cannot be moved until its log is repaired (see 'Corrupt "
+                             "%.200s cannot be moved until it is repaired (see 'Corrupt "
                              "store' in docs/operations/README.md)",
                              c->from.name);
     if (status != HF_OK && status != HF_CORRUPT)
@@ -740,6 +747,8 @@ static enum hf_status copy_all(struct copying *c, struct hf_error *err)
 
     if (status != HF_OK)
         return hf_error_wrap(err, status, "%.200s", c->to.name);
+    if (c->copy->log_fault.status == HF_OK && !hf_store_contents_list_payloads(&c->contents))
+        return hf_error_set(err, HF_NO_MEMORY, "out of memory while copying the store");
     if (removes_mark(c))
         status = remove_mark(c, err);
     /* A copy that keeps its mark is only verified, even if the source has grown since the count. */
@@ -751,6 +760,8 @@ static enum hf_status copy_all(struct copying *c, struct hf_error *err)
         status = for_each(c, &c->from, find_log_end, err);
     if (status == HF_OK)
         status = check_log_end(c, err);
+    if (status == HF_OK)
+        hf_store_contents_check(&c->contents, &c->copy->payload_fault);
     if (status == HF_OK && !c->has_mark)
         status = write_store_id(c, err);
     if (status != HF_OK)
@@ -761,7 +772,8 @@ static enum hf_status copy_all(struct copying *c, struct hf_error *err)
 /* A plain copy also saves a corrupt store, so it only reports what check_fence refuses for a move. */
 static enum hf_status check_log(struct copying *c, struct hf_error *err)
 {
-    struct hf_store_fence fence = {.loop = &c->loop, .blob = c->from.blob, .checks_log = true};
+    struct hf_store_fence fence = {
+        .loop = &c->loop, .blob = c->from.blob, .contents = &c->contents};
     struct hf_error why = {0};
     const enum hf_status status = hf_store_fence_find(&fence, &why);
 
@@ -822,6 +834,7 @@ static enum hf_status run(struct hf_store_copy *copy, enum mode mode, struct hf_
         hf_blob_req_release(&c->slots[i].to.req);
     }
     hf_store_fence_release(&c->fence);
+    hf_store_contents_release(&c->contents);
     hf_buf_release(&c->note);
     hf_blob_req_release(&c->from.call.req);
     hf_blob_req_release(&c->to.call.req);

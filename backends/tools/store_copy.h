@@ -33,8 +33,10 @@ struct hf_store_copy {
     char store_id[2 * HF_ID_SIZE + 1]; /* of `from`, in hex; "": its marker is corrupt */
     struct hf_position log_end;        /* the newest record of `from` */
     bool was_moved;                    /* `from` has the note of a move, which is not copied */
-    /* Set by a copy that is no move, and by its plan with `compares`. HF_CORRUPT: the log of `from` is corrupt. */
+    /* Set by a copy that is no move, and by its plan with `compares`. HF_CORRUPT: the log or the newest snapshot of `from` is corrupt. */
     struct hf_error log_fault;
+    /* Set by a copy, which completes nevertheless. HF_CORRUPT: a payload of `from` is missing or corrupt. */
+    struct hf_error payload_fault;
     /* For messages: the URI, and the server if the URI does not name it. */
     char from_name[HF_STORE_COPY_NAME_SIZE];
     char to_name[HF_STORE_COPY_NAME_SIZE];
@@ -50,7 +52,7 @@ struct hf_store_copy {
  *   HF_NOT_FOUND   `from` is no store of Holdfast
  *   HF_EXISTS      `to` holds something else, or `moves` is set and `from` was already moved
  *   HF_CORRUPT     an object is read back with other bytes than were written, or `moves` is set and the
- *                  log of `from` is corrupt (store_fence.h)
+ *                  log or the newest snapshot of `from` is corrupt (store_fence.h)
  *   HF_CONFLICT    `from` has changed since the plan, or concurrent puts both succeed on `to`
  * Any other status comes from one of the stores. */
 HF_MUST_USE enum hf_status hf_store_copy(struct hf_store_copy *copy, struct hf_error *err);

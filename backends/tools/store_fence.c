@@ -105,6 +105,8 @@ static enum hf_status slot_take(struct hf_store_fence *fence, struct hf_blob_wai
     }
     if (status == HF_OK)
         status = hf_record_decode(hf_buf_bytes(&read->req.data), &record, err);
+    if (status == HF_OK && fence->contents != NULL)
+        status = hf_store_contents_apply(fence->contents, &record, err);
     if (status != HF_OK)
         return hf_error_wrap(err,
                              status == HF_FOREIGN || status == HF_TOO_LARGE ? HF_CORRUPT : status,
@@ -163,10 +165,13 @@ static enum hf_status end_find(struct hf_store_fence *fence, struct hf_blob_wait
         status = newest_find(fence, call, "snap/", hf_snapshot_name_parse, &fence->snapshot, err);
     if (status == HF_OK)
         status = newest_find(fence, call, "log/", later_slot_parse, &last, err);
+    if (status == HF_OK && fence->contents != NULL)
+        status =
+            hf_store_contents_load(fence->contents, fence->loop, fence->blob, fence->snapshot, err);
     if (status != HF_OK)
         return status;
     struct hf_position at = last;
-    if (fence->checks_log || hf_position_compare(last, fence->snapshot) <= 0)
+    if (fence->contents != NULL || hf_position_compare(last, fence->snapshot) <= 0)
         at = (struct hf_position){fence->snapshot.epoch, fence->snapshot.index + 1};
     return log_follow(fence, call, at, last, err);
 }

@@ -3,6 +3,7 @@
 #ifndef HF_BACKENDS_TOOLS_STORE_FENCE_H
 #define HF_BACKENDS_TOOLS_STORE_FENCE_H
 
+#include "backends/tools/store_contents.h"
 #include "store/blob.h"
 #include "store/record.h"
 
@@ -12,7 +13,8 @@
 struct hf_store_fence {
     uv_loop_t *loop;
     struct hf_blob *blob;
-    bool checks_log; /* read every record after the newest snapshot, not only the last ones */
+    /* Not NULL: read the newest snapshot and every later record into this, and not only the last records. */
+    struct hf_store_contents *contents;
 
     /* Set by hf_store_fence_find. */
     struct hf_position snapshot; /* the newest one */
@@ -23,7 +25,7 @@ struct hf_store_fence {
 };
 
 /* Finds the end of the log, and writes nothing.
- *   HF_CORRUPT    a record that it reads is missing or cannot be decoded
+ *   HF_CORRUPT    an object that it reads is missing or cannot be decoded
  *   HF_CONFLICT   a daemon has truncated the log meanwhile
  * Any other status comes from the store. */
 HF_MUST_USE enum hf_status hf_store_fence_find(struct hf_store_fence *fence, struct hf_error *err);

@@ -167,8 +167,8 @@ static int clean_anew(struct hf_orphans_command *c, const char *name, bool is_un
                              "Nothing was changed");
     if (c->cli->output != HF_CLI_JSON)
         hf_cli_explain(c->cli->out, c->orphans, index);
-    if (!c->orphans->verdicts[index].orphan && (code = hf_orphans_command_end(c, 0)) != 0)
-        return code;
+    if (c->orphans->is_yarn_unchecked && !c->orphans->verdicts[index].orphan)
+        return hf_orphans_command_end(c, 0);
     if (!c->orphans->verdicts[index].orphan)
         return hf_cli_refuse(HF_CONFLICT, "the cluster is not orphaned (%s). Nothing was changed",
                              hf_verdict_name(c->orphans->verdicts[index].kind));

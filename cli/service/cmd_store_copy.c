@@ -60,8 +60,14 @@ static int print_copied(struct hf_cli *cli, const struct hf_store_copy *copy)
     return 0;
 }
 
-static int report_log_fault(const struct hf_cli *cli, const struct hf_store_copy *copy, int code)
+static int report_faults(const struct hf_cli *cli, const struct hf_store_copy *copy, int code)
 {
+    if (code == 0 && copy->payload_fault.status != HF_OK)
+        return hf_cli_refuse(
+            HF_CORRUPT,
+            "the %s is complete, but in both stores %s. Restore those objects from an earlier "
+            "copy, or submit their jobs again from their latest checkpoints",
+            copy->moves ? "move" : "copy", copy->payload_fault.text);
     if (code != 0 || copy->log_fault.status == HF_OK)
         return code;
     return hf_cli_refuse(HF_CORRUPT,
@@ -167,7 +173,7 @@ static int run_copy(struct hf_cli *cli)
         .scope = copy.from_name,
         .warnings = {"no daemon may run on either store", warning}};
     if (!hf_cli_confirm(cli, &change, &code))
-        return report_log_fault(
+        return report_faults(
             cli, &copy, code == 0 && cli->output == HF_CLI_JSON ? print_copied(cli, &copy) : code);
     enum hf_status status = hf_store_copy(&copy, &err);
     hf_cli_progress_end(&progress);
@@ -176,7 +182,7 @@ static int run_copy(struct hf_cli *cli)
     code = print_copied(cli, &copy);
     if (cli->opt.to_config != NULL)
         hf_cli_tell_owner(to);
-    return report_log_fault(cli, &copy, code);
+    return report_faults(cli, &copy, code);
 }
 
 const struct hf_cli_command hf_command_store_copy = {
@@ -212,6 +218,6 @@ const struct hf_cli_command hf_command_store_copy = {
                "not atomic"},
               {8, "a store is unavailable"},
               {10,
-               "an object was read back with different content, or a log record of the source is "
+               "an object was read back with different content, or an object of the source is "
                "missing or corrupt"}},
 };

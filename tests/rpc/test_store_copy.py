@@ -274,6 +274,35 @@ def test_a_move_refuses_a_missing_or_corrupt_record(source, target, copy, down):
         source.objects[key] = intact
 
 
+def test_a_corrupt_snapshot_or_job_graph_is_reported(source, target, copy, down):
+    daemon = daemon_on(source)
+    daemon.settings["store.snapshot-records"] = "10"
+    with daemon:
+        manager = JobManager(daemon).wait_granted()
+        for job, graph in (JOB, b"replaced"), (JOB, b"small"), ("b" * 32, b"large" * 300000):
+            manager.call("DELETE", f"/graphs/{job}")
+            assert manager.call("PUT", f"/graphs/{job}", graph, {"Content-Type": "application/octet-stream"})[0] in (200, 201)
+            for number in range(12 * (graph == b"replaced")):
+                manager.commit("c" * 32, number + 1)
+            wait_until(lambda: any("/snap/" in key for key in source.objects), BOUND_S, "a snapshot")
+    copy(down, code=0)
+    snapshot = max(key for key in source.objects if "/snap/" in key)
+    graphs = [key for key in source.objects if source.objects[key][:5] in (b"small", b"large")]
+    assert len(graphs) == 2
+    for key in snapshot, *graphs:
+        intact = source.objects[key]
+        source.objects[key] = intact[:-1] + bytes([intact[-1] ^ 1])
+        target.objects.clear()
+        assert key.removeprefix("state/") in copy(down, code=10) and target.objects[key] == source.objects[key]
+        if key == snapshot:
+            target.objects.clear()
+            assert "cannot be moved" in copy(down, "--move", code=10) and not notes(source)
+        source.objects[key] = intact
+    del source.objects[graphs[0]]
+    target.objects.clear()
+    assert "the move is complete" in copy(down, "--move", code=10) and notes(source)
+
+
 def test_a_moved_store_is_never_moved_anew(source, target, copy, down):
     def refused():
         before = dict(target.objects)
