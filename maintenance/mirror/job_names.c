@@ -1,6 +1,7 @@
 #include "maintenance/mirror/job_names.h"
 
 #include "backends/common/json_buf.h"
+#include "base/mutant.h"
 #include "base/text.h"
 #include "maintenance/mirror/replaced_jobs.h"
 
@@ -107,6 +108,11 @@ static void mark_job(const struct hf_mirror_series *s, const struct hf_mirror_jo
     const json_t *previous = before != NULL ? json_object_get(before->record, "job") : NULL;
     const bool was_named = hf_json_text(previous, "id")[0] != '\0';
     const bool is_named = hf_text_or(job->id, NULL) != NULL;
+    /* A job with a fixed ID may have started without its state. */
+    const bool has_restarted = was_named && is_named &&
+                               strcmp(hf_json_text(previous, "id"), job->id) == 0 &&
+                               id <= (uint64_t)hf_json_int(before->record, "checkpoint") &&
+                               !HF_MUTANT(mirror_forgets_earlier_run);
 
     json_object_del(names, "is_ambiguous");
     json_object_del(names, "is_assumed");
@@ -119,7 +125,8 @@ static void mark_job(const struct hf_mirror_series *s, const struct hf_mirror_jo
     }
     if (job->has_several_jobs)
         mark_writer(s, job, id, names);
-    else if (before != NULL && !was_named && json_object_get(previous, "writer") == NULL)
+    else if (before != NULL &&
+             (was_named ? has_restarted : json_object_get(previous, "writer") == NULL))
         json_object_set_new(names, "follows", json_string(before->name));
 }
 

@@ -77,12 +77,11 @@ bool hf_mirror_is_last_of_replaced_job(const struct hf_mirror_series *series, si
 
     if (newest == NULL || newest <= point || HF_MUTANT(mirror_forgets_replaced_job))
         return false;
+    if (strcmp(hf_json_text(json_object_get(newest->record, "job"), "follows"), point->name) == 0)
+        return true;
     /* An archived record does not show its job. */
     if (point->record == NULL)
         return lacks_job_directory(json_object_get(newest->record, "job"));
-    if (job[0] == '\0' &&
-        strcmp(hf_json_text(json_object_get(newest->record, "job"), "follows"), point->name) == 0)
-        return true;
     if (is_last_of_application(point, newest))
         return true;
     const bool may_be_final = !is_assumed(point) || is_first_assumed(series, index);

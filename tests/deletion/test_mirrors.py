@@ -193,7 +193,7 @@ class Mirrors(MirrorScenario):
         self.check(self.numbers() == [1, 9], "a copied directory looks the same, so both checkpoints are needed")
         self.clock.advance(wall=61)
         self.mirrored(2, self.shared())
-        self.check(self.numbers() == [2], "the new job's checkpoint is not the restore point")
+        self.check(self.numbers() == [9, 2], "the new job's checkpoint is not the newest restore point, or the last one of the earlier job has expired")
 
     def test_jobs_with_the_same_id_have_their_own_restore_points(self):
         for cluster in ("blue", "green"):
@@ -928,7 +928,9 @@ class JobsFromMirrors(MirrorScenario):
         for suffixes in ["/_metadata"], ["/_metadata", ".json"]:
             self.reset(in_bucket=True)
             self.replace_job()
-            self.sandbox.bucket.objects.archived.update(self.points()[0] + each for each in suffixes)
+            archived = self.sandbox.bucket.objects.archived = {self.points()[0] + each for each in suffixes}
+            self.sandbox.bucket.server.before_request = lambda request: error(403, "InvalidObjectState") if f"{self.storage.root}/{target_of(request)[1]}" in archived \
+                and request.method == "GET" else None
             job = PluginJob(self, "green", JOB_B, self.cp1, subdirectory=False)
             self.mirror_checkpoints_of(job, 7, 8)
             self.assertEqual(self.numbers(), [4, 8], self.explain(str(suffixes)))
@@ -937,6 +939,16 @@ class JobsFromMirrors(MirrorScenario):
             self.clock.advance(wall=2 * HOUR)
             result = self.holdfast("clusters", "delete", "green", "--with-files", "--mirror", self.uri(self.to), "--yes")
             self.assertEqual((self.numbers(), "restore points of other jobs" in result.output), ([4, 8], True), self.explain(str(suffixes)))
+
+    def test_the_last_restore_point_before_a_start_without_state_remains(self):
+        for number in 7, 8, 1, 2, 3:
+            self.storage.snapshot()
+            self.clock.advance(wall=HOUR)
+            if number == 1:
+                shutil.rmtree(self.job)
+            self.mirrored(number)
+        self.assertEqual(self.numbers(), [8, 3], self.explain(""))
+        self.assertRegex(self.prepare("checkpoints", "restore-advice", self.uri(self.to), JOB_A).output, "-s [^ ]*Z-3-")
 
     def test_without_a_source_the_restore_point_before_the_last_restart_of_the_ids_remains(self):
         self.mirror_in_turn(*(({}, each) for each in (7, 8, 1, 2, 9, 10)))

@@ -102,7 +102,7 @@ class Mirrors(Base):
         code, output, _ = self.run_cli("restore-advice", "--folder", self.to)
         self.assertTrue(code == 8 and "started again" in output, output)
         shutil.rmtree(self.job / "chk-3")
-        self.assertEqual(([job["checkpoint"] for job in self.mirror("--keep", "1")], self.numbers()), ([2], [2]))
+        self.assertEqual(([job["checkpoint"] for job in self.mirror("--keep", "1")], self.numbers()), ([2], [3, 2]))
 
     def test_a_directory_that_is_being_copied_keeps_its_highest_checkpoint(self):
         for number, seconds_ago in (20, 50), (17, 45), (18, 40), (19, 35):
