@@ -122,7 +122,7 @@ static const struct hf_ev_failure *unlisted_kind(const struct hf_orphans *o)
 
 int hf_orphans_command_end(const struct hf_orphans_command *c, int code)
 {
-    const struct hf_ev_failure *unlisted = unlisted_kind(c->orphans);
+    const struct hf_ev_failure *unlisted = code == 0 ? unlisted_kind(c->orphans) : NULL;
 
     if ((!c->orphans->is_yarn_unchecked && unlisted == NULL) ||
         (code != 0 && code != hf_status_exit(HF_CONFLICT)))

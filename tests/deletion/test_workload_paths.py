@@ -294,8 +294,8 @@ class WorkloadPaths(WithRenamedPaths):
         self.start("kubernetes", self.cp2)
         self.forbid("daemonsets")
         self.forbid("replicasets")
-        for result in self.clean_orphan(), self.holdfast("orphans", "clean", "--all", "--kubernetes", "--yes"):
-            self.assertEqual((result.code, "not checked: daemonsets" in result.output, bool(self.kubernetes.entries("blue"))), (8, True, True), self.explain(""))
+        for result, code in (self.clean_orphan(), 5), (self.holdfast("orphans", "clean", "--all", "--kubernetes", "--yes"), 8):
+            self.assertEqual((result.code, "daemonsets" in result.output, bool(self.kubernetes.entries("blue"))), (code, True, True), self.explain(""))
         self.holdfast("orphans", "list", "--kubernetes")
         self.clock.advance(wall=DAY)
         self.assertRegex(self.holdfast("orphans", "list", "--kubernetes").output, r"(?s)(?=.*(leftover|broken)-)(?=.*daemonsets, replicasets \(no permission)")

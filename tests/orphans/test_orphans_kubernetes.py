@@ -229,10 +229,7 @@ class Cleaning(OnKubernetes):
         self.leftovers()
         before = self.maps()
         self.user = "nobody"
-        everything = [("", ["configmaps", "pods"]), ("apps", ["deployments", "statefulsets"]), ("batch", ["jobs"]),
-                      ("flink.apache.org", ["flinkdeployments", "flinksessionjobs"])]
-        self.allow("nobody", [{"apiGroups": [group], "resources": resources, "verbs": ["get", "list"]}
-                              for group, resources in everything])
+        self.allow("nobody", rules_to("get", "list"))
         self.assertIn("403", self.run_cli("clean", "my-app", "--wait", "--yes", code=DENIED))
         self.assertEqual(self.maps(), before)
 
