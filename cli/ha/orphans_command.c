@@ -4,7 +4,6 @@
 #include "cli/common/output.h"
 #include "cli/common/roots.h"
 #include "cli/ha/import_notes.h"
-#include "maintenance/sources/workload_kinds.h"
 
 #include <inttypes.h>
 #include <string.h>
@@ -105,24 +104,9 @@ int hf_orphans_command_run(struct hf_cli *cli, int (*run)(struct hf_orphans_comm
     return code;
 }
 
-/* The failure to list a kind of workload, if it has left a cluster unknown. Otherwise NULL. */
-static const struct hf_ev_failure *unlisted_kind(const struct hf_orphans *o)
-{
-    for (size_t i = 0; i < o->count; i++) {
-        const struct hf_evidence *e = o->evidences[i];
-        for (size_t k = 0; o->verdicts[i].kind == HF_VERDICT_UNKNOWN && k < e->count_failure; k++) {
-            for (size_t kind = 0; kind < HF_WORKLOAD_KIND_COUNT; kind++) {
-                if (strcmp(e->rows_failure[k].what, hf_workload_kinds[kind].resource) == 0)
-                    return &e->rows_failure[k];
-            }
-        }
-    }
-    return NULL;
-}
-
 int hf_orphans_command_end(const struct hf_orphans_command *c, int code)
 {
-    const struct hf_ev_failure *unlisted = code == 0 ? unlisted_kind(c->orphans) : NULL;
+    const struct hf_ev_failure *unlisted = code == 0 ? hf_orphans_unlisted_kind(c->orphans) : NULL;
 
     if ((!c->orphans->is_yarn_unchecked && unlisted == NULL) ||
         (code != 0 && code != hf_status_exit(HF_CONFLICT)))

@@ -144,6 +144,10 @@ static enum hf_status scan_with(struct scan *scan, struct hf_orphans *orphans, s
         status = hf_orphans_scan(orphans, err);
     if (status == HF_OK && orphans->found.skipped[0] != '\0')
         hf_log_warn("orphans.not_checked", "what=%s", orphans->found.skipped);
+    const struct hf_ev_failure *unlisted =
+        status == HF_OK ? hf_orphans_unlisted_kind(orphans) : NULL;
+    if (unlisted != NULL)
+        hf_log_warn("orphans.not_checked", "what=%s", unlisted->why);
     if (status == HF_OK && !findings_write(scan, orphans))
         status = hf_error_set(err, HF_NO_MEMORY, "no memory for the scan results");
     if (status == HF_OK && settings.kubernetes)

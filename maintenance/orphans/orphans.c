@@ -10,6 +10,7 @@
 
 #include "maintenance/storage/files_folder.h"
 #include "maintenance/sources/flink_kubernetes.h"
+#include "maintenance/sources/workload_kinds.h"
 #include "maintenance/sources/flink_operator.h"
 #include "maintenance/sources/flink_rest.h"
 #include "maintenance/sources/ha_roots.h"
@@ -730,6 +731,20 @@ void hf_orphans_add_roots(struct hf_orphans *o, enum hf_orphans_roots which, str
                             &roots->services);
     if (!is_all)
         hf_roots_reduce_to_ha_files(roots);
+}
+
+const struct hf_ev_failure *hf_orphans_unlisted_kind(const struct hf_orphans *o)
+{
+    for (size_t i = 0; i < o->count; i++) {
+        const struct hf_evidence *e = o->evidences[i];
+        for (size_t k = 0; o->verdicts[i].kind == HF_VERDICT_UNKNOWN && k < e->count_failure; k++) {
+            for (size_t kind = 0; kind < HF_WORKLOAD_KIND_COUNT; kind++) {
+                if (strcmp(e->rows_failure[k].what, hf_workload_kinds[kind].resource) == 0)
+                    return &e->rows_failure[k];
+            }
+        }
+    }
+    return NULL;
 }
 
 void hf_orphans_find_owners(const struct hf_orphans *o, struct hf_observation *observation)

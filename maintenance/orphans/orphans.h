@@ -172,6 +172,8 @@ void hf_orphans_add_roots(struct hf_orphans *orphans, enum hf_orphans_roots whic
 /* Adds to the clusters of `observation` their workloads, pods and operator resources in the
  * namespaces of the settings. The settings must name Kubernetes, and at most one namespace. */
 void hf_orphans_find_owners(const struct hf_orphans *orphans, struct hf_observation *observation);
+/* The failure to list a kind of workload, if it has left a cluster of the last scan unknown. Otherwise NULL. */
+const struct hf_ev_failure *hf_orphans_unlisted_kind(const struct hf_orphans *orphans);
 
 /* The index of a cluster in the last scan; false: it was not seen. namespace_ NULL: a
  * cluster on ZooKeeper. */

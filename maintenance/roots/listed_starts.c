@@ -122,6 +122,19 @@ static bool is_doubtful(const struct hf_listed_starts *s, const char *snapshot)
             (is_on_root_file_system(snapshot) && !is_on_root_file_system(s->cleaned)));
 }
 
+/* Until a workload's JobManager leads its cluster on the plugin, the job there may be of a previous owner, or of another
+ * daemon than its own. */
+static bool has_registered(const struct hf_listed_starts *s, const struct hf_root *start)
+{
+    if (strncmp(start->own_job, "holdfast ", strlen("holdfast ")) != 0)
+        return true;
+    for (const struct hf_root *root = s->roots.at; root < s->roots.at + s->roots.count; root++) {
+        if (root->is_led && hf_root_shares_job(start, root))
+            return true;
+    }
+    return false;
+}
+
 /* Flink lists the restored snapshot as a checkpoint too. A declared checkpoint can be of an earlier run, and a
  * resource does not resume from a quarantine or the trash. */
 static bool has_later_state(const struct hf_listed_starts *s, struct hf_root_reader *r,
@@ -132,6 +145,8 @@ static bool has_later_state(const struct hf_listed_starts *s, struct hf_root_rea
 
     if (is_resource && start->start != HF_START_FIRST)
         return start->start == HF_START_NEVER;
+    if (!has_registered(s, start))
+        return false;
     for (const struct hf_root *root = s->roots.at; root < s->roots.at + s->roots.count; root++) {
         if (has_snapshot(root) && hf_root_has_checkpoint(root) &&
             (is_resource ? root->state == HF_ROOT_ACTIVE : root->state != HF_ROOT_DECLARED) &&

@@ -20,7 +20,7 @@ static bool read_service(struct hf_flink_settings *settings, const struct hf_fli
     bool ok = true;
 
     for (size_t i = 0; ok && type[0] == '\0' && i < HF_COUNT_OF(keys); i++)
-        ok = hf_flink_settings_value(settings, pod, keys[i], type, sizeof type);
+        ok = hf_flink_settings_value(settings, pod, keys[i], type, sizeof type, NULL);
     /* The plugin's class for the operator differs from Flink's own only in the case of "HA". */
     *out =
         strcasestr(type, "holdfast") != NULL || strstr(type, ".KubernetesHAServicesFactory") != NULL
@@ -37,10 +37,15 @@ bool hf_application_namespace(struct hf_flink_settings *settings, const struct h
                               char *out, size_t size)
 {
     const char *service = "";
-    const bool ok = hf_flink_settings_value(settings, pod, "kubernetes.namespace", out, size) &&
-                    (out[0] != '\0' || read_service(settings, pod, &service));
+    bool is_complete = true;
+    const bool ok =
+        hf_flink_settings_value(settings, pod, "kubernetes.namespace", out, size, &is_complete) &&
+        (out[0] != '\0' || read_service(settings, pod, &service));
 
-    if (strcmp(service, "kubernetes") == 0)
+    if (out[0] == '\0' && !is_complete &&
+        (service[0] == '\0' || strcmp(service, "kubernetes") == 0))
+        hf_text_copy(out, size, "$");
+    else if (strcmp(service, "kubernetes") == 0)
         hf_text_copy(out, size, "default");
     return ok;
 }
@@ -49,7 +54,7 @@ bool hf_application_namespace(struct hf_flink_settings *settings, const struct h
 static bool read_option(struct hf_flink_settings *settings, const struct hf_flink_pod *pod,
                         const char *key, const char *fallback, char out[VALUE_SIZE])
 {
-    if (!hf_flink_settings_value(settings, pod, key, out, VALUE_SIZE))
+    if (!hf_flink_settings_value(settings, pod, key, out, VALUE_SIZE, NULL))
         return false;
     if (out[0] == '\0')
         hf_text_copy(out, VALUE_SIZE, fallback);

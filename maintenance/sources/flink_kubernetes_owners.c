@@ -155,7 +155,7 @@ static bool is_manager(const json_t *containers)
     return spec_has(containers, "jobmanager") || spec_has(containers, "standalone-job");
 }
 
-/* Whether each container runs Holdfast's CLI, or has the image of a tool that cannot run Flink. */
+/* Whether each container runs Holdfast's CLI, or has the image of a tool that cannot run Flink, and none sets a cluster ID. */
 static bool is_chore(const json_t *containers)
 {
     static const char *const tools[] = {"holdfast", "kubectl", "curl",  "busybox",
@@ -178,7 +178,7 @@ static bool is_chore(const json_t *containers)
         if (!is_tool)
             return false;
     }
-    return true;
+    return !spec_has(containers, "kubernetes.cluster-id");
 }
 
 /* JobManager or TaskManager, by the label `component`, else by the arguments. Both words or
@@ -299,7 +299,7 @@ static void owners_take_id(const struct observer *o, struct owners *owners, cons
 /* A workload or a pod whose labels and name have been compared; its settings are next. */
 struct candidate {
     enum hf_ev_workload_kind kind;
-    const json_t *meta, *template_meta;
+    const json_t *item, *meta;
     struct hf_flink_pod pod;
     /* It runs nothing but may do so later. Only then do unread settings matter: a running
      * JobManager renews its lease, and a cluster that changes is never left over. */
@@ -320,13 +320,12 @@ static struct hf_ev_workload workload_row(enum hf_ev_workload_kind kind, const j
     };
 }
 
-/* Remembers a workload at rest that may own any cluster of its namespace, with what could not be
+/* Remembers a workload at rest that may own any cluster of a namespace, with what could not be
  * read. */
 static void owners_doubt(struct observer *o, struct owners *owners, const struct candidate *c,
-                         const char *unread)
+                         const char *namespace_, const char *unread)
 {
-    const struct hf_ev_cluster place = {.namespace_ = o->any_namespace ? "" : c->pod.namespace_,
-                                        .id = ""};
+    const struct hf_ev_cluster place = {.namespace_ = o->any_namespace ? "" : namespace_, .id = ""};
     struct hf_evidence *there = hf_observation_get(&o->doubts, &place);
     struct hf_ev_workload row = workload_row(c->kind, c->meta);
 
@@ -337,6 +336,11 @@ static void owners_doubt(struct observer *o, struct owners *owners, const struct
         owners->status = HF_NO_MEMORY;
 }
 
+static bool sees_other_namespaces(const struct observer *o)
+{
+    return !o->any_namespace && (o->namespace_ == NULL || o->is_second_pass);
+}
+
 /* Adds the cluster with this ID in the pod's namespace, and in the one that its settings name. An unknown one can be any. */
 static void owners_take_configured(struct observer *o, struct owners *owners,
                                    const struct candidate *c, const char *id)
@@ -345,7 +349,7 @@ static void owners_take_configured(struct observer *o, struct owners *owners,
 
     if (!o->is_second_pass)
         owners_take_id(o, owners, c->pod.namespace_, id);
-    if (o->any_namespace || (o->namespace_ != NULL && !o->is_second_pass) || id[0] == '\0')
+    if (!sees_other_namespaces(o) || id[0] == '\0')
         return;
     if (!hf_application_namespace(&o->settings, &c->pod, configured, sizeof configured))
         owners->status = HF_NO_MEMORY;
@@ -360,7 +364,7 @@ static void owners_take_configured(struct observer *o, struct owners *owners,
 /* Whether an annotation or the labels of Flink and its operator identify the cluster. The caller has compared the labels. */
 static bool is_labelled(struct observer *o, struct owners *owners, const struct candidate *c)
 {
-    const char *said = hf_workload_cluster_id(c->meta, c->template_meta);
+    const char *said = hf_workload_cluster_id(c->item);
     const char *type = hf_json_text(c->pod.labels, "type");
 
     owners_take_configured(o, owners, c, said);
@@ -375,6 +379,7 @@ static void owners_by_settings(struct observer *o, struct owners *owners, const 
     const json_t *containers = json_object_get(c->pod.spec, "containers");
     enum hf_ev_component component = component_of(c->pod.labels, containers);
     bool manages = component == HF_EV_JOB_MANAGER || is_manager(containers);
+    char configured[HF_KUBE_NAMESPACE_MAX + 1] = "";
     struct hf_flink_ids ids;
     const json_t *id;
     size_t i;
@@ -392,10 +397,16 @@ static void owners_by_settings(struct observer *o, struct owners *owners, const 
     }
     json_array_foreach(ids.ids, i, id) owners_take_configured(o, owners, c, json_string_value(id));
     json_decref(ids.ids);
-    if ((may_be_custom || (c->rests && manages)) && component != HF_EV_TASK_MANAGER &&
-        !o->is_second_pass && ids.unread[0] != '\0' &&
-        (ids.has_unknown || (owners->count == 0 && !ids.is_known)))
-        owners_doubt(o, owners, c, ids.unread);
+    if (!(may_be_custom || (c->rests && manages)) || component == HF_EV_TASK_MANAGER ||
+        ids.unread[0] == '\0' || !(ids.has_unknown || (owners->count == 0 && !ids.is_known)))
+        return;
+    if (!o->is_second_pass)
+        owners_doubt(o, owners, c, c->pod.namespace_, ids.unread);
+    if (sees_other_namespaces(o) &&
+        !hf_application_namespace(&o->settings, &c->pod, configured, sizeof configured))
+        owners->status = HF_NO_MEMORY;
+    else if (hf_kube_is_namespace(configured) && strcmp(configured, c->pod.namespace_) != 0)
+        owners_doubt(o, owners, c, configured, ids.unread);
 }
 
 /* Adds the doubts of its namespace to each cluster without an owner. Runs after all lists, as a
@@ -503,7 +514,7 @@ static enum hf_status workload_visit(void *arg, json_t *item)
     const struct candidate candidate = {
         .kind = row.kind,
         .meta = meta,
-        .template_meta = json_object_get(template, "metadata"),
+        .item = item,
         .pod = {row.namespace_, labels, json_object_get(template, "spec")},
         .rests = row.ready == 0 && !row.ended,
         .wanted = row.wanted,
@@ -642,12 +653,19 @@ static enum hf_status pod_visit(void *arg, json_t *item)
     struct owners owners = {.status = HF_OK};
 
     hf_observation_count(o->out);
-    owners_take_id(o, &owners, namespace_, hf_json_text(json_object_get(meta, "labels"), "app"));
+    if (o->is_second_pass &&
+        (hf_kube_owner(meta) != NULL ||
+         strcmp(hf_json_text(json_object_get(item, "status"), "phase"), "Pending") != 0))
+        return HF_OK;
+    if (!o->is_second_pass)
+        owners_take_id(o, &owners, namespace_,
+                       hf_json_text(json_object_get(meta, "labels"), "app"));
     if (owners.count == 0)
         owners_take(&owners, cluster_of_pod(o, meta, ip));
     if (owners.count == 0) {
         const struct candidate candidate = {
             .kind = HF_EV_WORKLOAD_OTHER,
+            .item = item,
             .meta = meta,
             .pod = {namespace_, json_object_get(meta, "labels"), json_object_get(item, "spec")},
             .rests = strcmp(hf_json_text(json_object_get(item, "status"), "phase"), "Pending") == 0,
@@ -821,6 +839,8 @@ static const struct kind resources[] = {
      resource_visit, HF_EV_FLINK_SESSION_JOB},
 };
 
+static const struct kind pods = {"/api/v1", "pods", false, HF_EV_DOMAIN_PODS, pod_visit, 0};
+
 static struct kind kind_of(const struct hf_workload_kind *kind)
 {
     return (struct kind){kind->group,
@@ -845,8 +865,6 @@ static void note_skipped(const struct observer *o, const char *kinds, const char
  * so they come last. */
 static void owners_list_all(struct observer *o)
 {
-    static const struct kind pods = {"/api/v1", "pods", false, HF_EV_DOMAIN_PODS, pod_visit, 0};
-
     for (size_t i = 0; i < HF_COUNT_OF(resources); i++)
         owners_list(o, &resources[i], false);
     for (size_t i = 0; i < HF_WORKLOAD_KIND_COUNT; i++) {
@@ -873,10 +891,14 @@ static void owners_list_elsewhere(struct observer *o, const char *namespaces)
 {
     char namespace_[HF_KUBE_NAMESPACE_MAX + 1];
 
-    for (size_t i = 0; i < HF_WORKLOAD_KIND_COUNT; i++) {
-        const struct kind kind = kind_of(&hf_workload_kinds[i]);
+    for (size_t i = 0; i <= HF_WORKLOAD_KIND_COUNT; i++) {
+        const struct kind kind = i < HF_WORKLOAD_KIND_COUNT ? kind_of(&hf_workload_kinds[i]) : pods;
         o->namespace_ = NULL;
-        if (owners_list(o, &kind, true) != o->forbidden || strchr(namespaces, ',') == NULL)
+        if (owners_list(o, &kind, true) != o->forbidden)
+            continue;
+        if (i == 0)
+            note_skipped(o, "owners in other namespaces", "no permission");
+        if (strchr(namespaces, ',') == NULL)
             continue;
         o->namespace_ = namespace_;
         for (const char *at = namespaces; hf_kube_next_namespace(&at, namespace_);)

@@ -154,13 +154,18 @@ static const json_t *map_data(struct reading *r, const json_t *reference)
 
 /* ------------------------------------------------------------------------ cluster-ids */
 
-/* No variable can have this name. Its value is {name: true}. */
+/* No variable can have this name. It exists if `envFrom` has a Secret, and its value is {name: true}. */
 #define DEFAULTS "="
 
 bool hf_flink_variable_is_default(const json_t *environment, const char *name)
 {
     return json_object_get(json_object_get(environment, DEFAULTS), name) != NULL &&
            !HF_MUTANT(settings_trust_defaults);
+}
+
+bool hf_flink_environment_has_secret(const json_t *environment)
+{
+    return json_object_get(environment, DEFAULTS) != NULL;
 }
 
 struct lookup {
@@ -394,6 +399,7 @@ static void take_secret(struct reading *r, const json_t *source, json_t *earlier
 
     note_unread(r, "part of its environment is in Secret %.100s, which is not read",
                 hf_json_text(json_object_get(source, "secretRef"), "name"));
+    r->failed |= hf_json_member(r->variables, DEFAULTS) == NULL;
     json_object_foreach(earlier, name, value)
     {
         if (strncmp(name, prefix, strlen(prefix)) == 0)
@@ -587,8 +593,12 @@ static bool read_all(struct reading r)
     if (variables == NULL || ids == NULL || r.from->maps == NULL)
         return false;
     read_maps(&r);
-    if (r.option != NULL)
+    if (r.option != NULL) {
         r.option->is_complete = r.out->unread[0] == '\0';
+        r.option->is_default |=
+            !r.has_argument && (json_is_null(json_object_get(variables, "FLINK_PROPERTIES")) ||
+                                hf_flink_variable_is_default(variables, "FLINK_PROPERTIES"));
+    }
     return !r.failed;
 }
 
@@ -607,7 +617,7 @@ bool hf_flink_settings_option(struct hf_flink_settings *settings, const struct h
 }
 
 bool hf_flink_settings_value(struct hf_flink_settings *settings, const struct hf_flink_pod *pod,
-                             const char *key, char *out, size_t size)
+                             const char *key, char *out, size_t size, bool *out_is_complete)
 {
     json_auto_t *files = json_object();
     struct hf_flink_pod_option option = {.key = key, .files = files};
@@ -616,10 +626,12 @@ bool hf_flink_settings_value(struct hf_flink_settings *settings, const struct hf
 
     if (files == NULL || !hf_flink_settings_option(settings, pod, &option))
         return false;
+    if (out_is_complete != NULL)
+        *out_is_complete = option.is_complete;
     hf_text_copy(out, size,
-                 !option.is_set      ? ""
-                 : option.is_default ? "$"
-                                     : hf_text_or(option.value, "$"));
+                 option.is_default ? "$"
+                 : option.is_set   ? hf_text_or(option.value, "$")
+                                   : "");
     json_object_foreach(option.is_set ? NULL : files, name, text)
     {
         struct hf_flink_conf conf = {0};

@@ -46,6 +46,9 @@ bool hf_flink_setting_is_called(const char *name, const char *letters);
 /* Whether a Secret can override the known value of a variable in the `environment` of hf_flink_word_visit. */
 bool hf_flink_variable_is_default(const json_t *environment, const char *name);
 
+/* Whether a Secret can add any variable to it. */
+bool hf_flink_environment_has_secret(const json_t *environment);
+
 /* `environment` is {name: value} of the pod's variables so far, with null for an unknown value. */
 typedef void (*hf_flink_word_visit)(void *arg, const char *word, const json_t *environment);
 /* Visits every word in the pod's settings. "$?" stands for an unknown value. The name of a variable and "=" precede
@@ -61,7 +64,7 @@ struct hf_flink_pod_option {
     /* An argument or a variable sets the option, and overrides the files. */
     bool is_set;
     char value[2048]; /* "": it cannot be determined */
-    bool is_default;  /* the value has a variable that a Secret can override */
+    bool is_default;  /* a Secret can override the value, or set the option in FLINK_PROPERTIES */
     bool is_complete; /* all settings of the pod were read */
 };
 
@@ -69,9 +72,10 @@ struct hf_flink_pod_option {
 HF_MUST_USE bool hf_flink_settings_option(struct hf_flink_settings *settings,
                                           const struct hf_flink_pod *pod,
                                           struct hf_flink_pod_option *option);
-/* Writes the value of one of Flink's options, also from its configuration files. "": it is not set. An unknown value contains "$". False: no memory. */
+/* Writes the value of one of Flink's options, also from its configuration files. "": it is not set. An unknown value contains "$".
+ * `out_is_complete` may be NULL. False: no memory. */
 HF_MUST_USE bool hf_flink_settings_value(struct hf_flink_settings *settings,
                                          const struct hf_flink_pod *pod, const char *key, char *out,
-                                         size_t size);
+                                         size_t size, bool *out_is_complete);
 
 #endif

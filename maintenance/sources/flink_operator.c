@@ -61,6 +61,8 @@ struct listing {
     /* The kind in the Kubernetes scope that a failure counts against. */
     const char *resource;
     const char *namespace_, *fallback;
+    /* The kinds that may not be listed. */
+    char forbidden[256];
 };
 
 /* The operator also writes placeholders, such as KUBERNETES_OPERATOR_LAST_STATE, into these
@@ -203,7 +205,6 @@ static void add_job(const struct listing *l, const char *id, const json_t *spec,
  * workloads deletes no snapshot, and the search of the storage protects the shared files. */
 static void add_gap(const struct listing *l, const char *what, const char *why)
 {
-    hf_kubernetes_scope_add_unread(&l->roots->services.kubernetes, l->resource);
     if (l->workloads != HF_WORKLOAD_ROOTS_NONE && l->workloads != HF_WORKLOAD_ROOTS_IF_PERMITTED)
         hf_roots_fail(l->roots, HF_UNAVAILABLE,
                       "not checked: %s (%s). A stopped job may need a checkpoint or savepoint that "
@@ -273,8 +274,10 @@ static void note_unread_maps(const struct listing *l, const json_t *meta)
 {
     if (is_out_of_scope(l, hf_json_text(meta, "namespace")))
         narrow(l, "their ConfigMaps cannot be read");
-    else
+    else {
+        hf_kubernetes_scope_add_unread(&l->roots->services.kubernetes, l->resource);
         add_gap(l, l->root.cluster, "a ConfigMap of this workload cannot be read");
+    }
 }
 
 /* The annotation states what a local path of the spec or the status stands for. */
@@ -398,6 +401,15 @@ static enum hf_status list_kind(struct listing *l, const char *group, const char
     return status;
 }
 
+static void note_forbidden(struct listing *l)
+{
+    const size_t used = strlen(l->forbidden);
+
+    hf_kubernetes_scope_add_unread(&l->roots->services.kubernetes, l->resource);
+    snprintf(l->forbidden + used, sizeof l->forbidden - used, "%s%s", used > 0 ? ", " : "",
+             l->resource);
+}
+
 static void add_kind(struct listing *l, const char *group, const char *resource,
                      enum hf_status (*visit)(void *arg, json_t *item))
 {
@@ -411,7 +423,7 @@ static void add_kind(struct listing *l, const char *group, const char *resource,
     if (is_narrowed)
         narrow(l, "no permission");
     else if (status == HF_FORBIDDEN && list.code == 403)
-        add_gap(l, resource, "no permission to list them");
+        note_forbidden(l);
     else if (status == HF_INVALID && list.code == 0) /* saved files that may be incomplete */
         hf_roots_not_checked(l->roots, "%s (not in the files)", resource);
     else if (status != HF_OK)
@@ -447,5 +459,7 @@ void hf_flink_operator_add_roots(struct hf_kube_client *client, const char *name
     add_kind(&l, api, "flinkstatesnapshots", visit_snapshot);
     if (workloads != HF_WORKLOAD_ROOTS_NONE)
         add_workloads(&l);
+    if (l.forbidden[0] != '\0')
+        add_gap(&l, l.forbidden, "no permission to list them");
     hf_workload_reader_release(&l.reader);
 }

@@ -135,7 +135,9 @@ static bool is_bystander(const struct hf_flink_pod *pod)
 /* A workload, a pod, or a resource of the operator. */
 struct object {
     const char *kind;
-    const json_t *meta, *template_meta;
+    const json_t *meta;
+    /* Of hf_workload_cluster_id. */
+    const char *cluster_id;
     struct hf_flink_pod pod;
     /* The operator starts the job, so the pod submits none, and the resource shows its cluster. */
     bool is_resource;
@@ -158,10 +160,9 @@ static const char *key_of(const char *kind, const json_t *meta, const char *name
 }
 
 /* False: no memory. */
-static bool take_annotation(struct object *o, const json_t *annotated)
+static bool take_annotation(struct object *o, const json_t *annotated, size_t level)
 {
-    const char *text = hf_json_text(hf_kube_below(annotated, "metadata", "annotations"),
-                                    HF_RESTORE_PATH_ANNOTATION);
+    const char *text = hf_workload_annotation(annotated, level, HF_RESTORE_PATH_ANNOTATION);
     json_auto_t *before = o->annotation;
 
     o->annotation = text[strspn(text, ", \t\r\n")] == '\0'
@@ -219,9 +220,8 @@ static void report(struct hf_workload_reader *r, const struct object *o,
         found.own_job = own_job;
     if (!o->is_resource && (found.path == NULL || found.is_renamed)) {
         const bool is_read = hf_flink_settings_read(&r->settings, &o->pod, &ids);
-        found.cluster_id =
-            hf_text_or(hf_workload_cluster_id(o->meta, o->template_meta),
-                       ids.is_known ? json_string_value(json_array_get(ids.ids, 0)) : NULL);
+        found.cluster_id = hf_text_or(
+            o->cluster_id, ids.is_known ? json_string_value(json_array_get(ids.ids, 0)) : NULL);
         found.runs_application &= found.own_job != NULL && is_read && !ids.has_unknown;
     }
     r->visit(r->arg, &found);
@@ -302,13 +302,14 @@ bool hf_flink_workload_paths(struct hf_workload_reader *r, const struct hf_workl
     struct object o = {
         .kind = kind->name,
         .meta = meta,
-        .template_meta = json_object_get(template, "metadata"),
+        .cluster_id = hf_workload_cluster_id(workload),
         .pod = {hf_json_text(meta, "namespace"), hf_kube_below(template, "metadata", "labels"),
                 json_object_get(template, "spec")},
         .is_running = is_running(workload)};
-    bool is_read =
-        take_annotation(&o, workload) && (template == workload || take_annotation(&o, template));
+    bool is_read = true;
 
+    for (size_t level = 0; level < HF_WORKLOAD_LEVELS; level++)
+        is_read &= take_annotation(&o, workload, level);
     const bool is_annotated_pod =
         inherit(r, &o) && template == workload && !HF_MUTANT(pods_follow_only_their_owner);
     is_read &= has_succeeded(workload) || (is_redundant(kind, workload) && !is_annotated_pod) ||
@@ -355,9 +356,9 @@ bool hf_flink_resource_paths(struct hf_workload_reader *r, const char *kind, con
                        .pod = {hf_json_text(meta, "namespace"), NULL, pod},
                        .is_resource = true,
                        .is_running = strcmp(state, "RUNNING") == 0};
-    const bool is_read = pod != NULL && take_annotation(&o, resource) &&
-                         take_annotation(&o, json_object_get(spec, "podTemplate")) &&
-                         take_annotation(&o, hf_kube_below(spec, "jobManager", "podTemplate")) &&
+    const bool is_read = pod != NULL && take_annotation(&o, resource, 0) &&
+                         take_annotation(&o, json_object_get(spec, "podTemplate"), 0) &&
+                         take_annotation(&o, hf_kube_below(spec, "jobManager", "podTemplate"), 0) &&
                          visit_paths(r, &o);
 
     return note_owner(r, &o) && is_read;

@@ -116,8 +116,10 @@ enum hf_status hf_observation_take(struct hf_observation *o, struct hf_observati
     }
     o->requests += from->requests;
     o->items += from->items;
-    if (o->skipped[0] == '\0')
-        memcpy(o->skipped, from->skipped, sizeof o->skipped);
+    const size_t used = strlen(o->skipped);
+    if (strstr(o->skipped, from->skipped) == NULL)
+        snprintf(o->skipped + used, sizeof o->skipped - used, "%s%s", used > 0 ? "; " : "",
+                 from->skipped);
     hf_observation_release(from);
     return HF_OK;
 }

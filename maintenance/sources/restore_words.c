@@ -106,6 +106,10 @@ static bool is_restore_option(const struct hf_restore_words *s, const char *key,
 {
     char nested[2 * HF_RESTORE_KEY_SIZE];
 
+    /* `echo` and `set` have no such option, so they build the arguments of another command. */
+    if (is_short_option(key) && s->outline.builds_arguments && path[0] != '\0' &&
+        strchr("$`%", path[0]) != NULL)
+        return !s->lacks_flink;
     if (is_short_option(key))
         return !s->is_in_substitution && !s->lacks_flink &&
                (s->owner == HF_OPTION_OF_FLINK ||
@@ -298,6 +302,15 @@ static bool is_expression(const struct hf_restore_words *s, const struct setting
             (hf_restore_words_is_relative(t->value) && !has_relative_path(s, t)));
 }
 
+/* An injector replaces such a value when the pod starts, as in "vault:secret/data/orders#path". */
+static bool is_reference(const char *value)
+{
+    const char *rest = value + strspn(value, "abcdefghijklmnopqrstuvwxyz-");
+
+    return rest != value && rest[0] == ':' && isalpha((unsigned char)rest[1]) != 0 &&
+           strncmp(value, "file:", 5) != 0;
+}
+
 static void take_setting(struct hf_restore_words *s, const struct setting *t)
 {
     const char *path = t->value;
@@ -316,7 +329,7 @@ static void take_setting(struct hf_restore_words *s, const struct setting *t)
     s->lacks_flink &= !is_restored;
     s->has_variable_path |= is_restored && t->is_adjacent && s->has_variable;
     s->has_unknown_path |= is_restored && t->is_adjacent &&
-                           (t->is_computed || is_expression(s, t)) &&
+                           (t->is_computed || is_expression(s, t) || is_reference(path)) &&
                            (strchr(path, '$') == NULL || !is_savepoint_name(name));
 }
 
@@ -461,6 +474,7 @@ void hf_restore_words_take(void *arg, const char *word, const json_t *environmen
     s->has_unknown_variable |= expanded.is_computed;
     s->has_variable = strchr(word, '$') != NULL;
     s->has_parameter |= expanded.has_parameter;
+    s->has_failed |= expanded.has_failed;
     for (size_t i = 0; i < expanded.count; i++) {
         take_query(s, expanded.values[i], environment);
         take_embedded(s, expanded.values[i]);

@@ -48,6 +48,7 @@ static void begin_command(struct hf_script_outline *o, const char *word)
     hf_text_copy(o->command, sizeof o->command, word + strspn(word, "("));
     o->is_in_command = true;
     o->is_printed = is_among(o->command, " echo printf ");
+    o->builds_arguments = o->is_printed || strcmp(o->command, "set") == 0;
     o->calls_wrapper = json_object_get(o->functions, o->command) != NULL ||
                        strcmp(suffix, ".sh") == 0 || (word[0] == '$' && word[1] != '(');
 }
@@ -60,6 +61,7 @@ static bool take_argument(struct hf_script_outline *o, const char *word)
 
     o->has_evaluation |= is_output && word[strcspn(word, "=$`<")] != '=' &&
                          is_among(o->command, " eval export declare env ");
+    o->has_evaluation |= word[0] == '$' && is_among(o->command, " export declare ");
     o->calls_wrapper |= is_among(o->command, " sh bash /bin/sh /bin/bash ") &&
                         strcmp(hf_text_or(strrchr(word, '.'), ""), ".sh") == 0;
     if (!is_among(o->command, " . source ") || strstr(word, "dirname") != NULL ||
@@ -76,9 +78,14 @@ bool hf_script_outline_take(struct hf_script_outline *o, const char *word)
 
     if (strcmp(word, "=") == 0)
         ok = add(&o->entries, o->previous, strlen(o->previous));
+    /* Bash sources the file in this variable. */
+    if (strcmp(word, "=") == 0 && strcmp(o->previous, "BASH_ENV") == 0) {
+        begin_command(o, "source");
+        return ok;
+    }
     if (word[0] == '\0' || (word[0] == '\n' && !is_continued) ||
         is_among(word, " = ; && || | & { then do else if exec ")) {
-        /* In a list of arguments, the next one may still belong to the wrapper. */
+        /* The flags stay, because the next entry of a container's `args` may be an argument of this command. */
         o->is_in_command = false;
     } else if (word[0] != '\n' && word[0] != '#') {
         ok = take_function(o, word);
@@ -87,6 +94,8 @@ bool hf_script_outline_take(struct hf_script_outline *o, const char *word)
         else if (word[0] != '-' && word[strcspn(word, "=/")] != '=' &&
                  !(o->previous[0] == '\0' && word[0] == '$'))
             begin_command(o, word);
+        o->builds_arguments |= strstr(word, "(echo") != NULL || strstr(word, "`echo") != NULL ||
+                               strstr(word, "(printf") != NULL;
         o->is_in_command &= word[strlen(word) - 1] != '{';
     }
     hf_text_copy(o->previous, sizeof o->previous, word);

@@ -16,6 +16,8 @@ struct hf_script_outline {
     bool calls_wrapper;
     /* The current command prints its arguments, as for a usage text. */
     bool is_printed;
+    /* It prints them, or makes them the script's arguments. */
+    bool builds_arguments;
     /* The command's name has been read. */
     bool is_in_command;
     /* A command sets variables from the output of another one. */

@@ -10,7 +10,7 @@
 #include <string.h>
 
 struct lookup {
-    const json_t *assigned;
+    json_t *assigned;
     const json_t *environment;
     bool prefers_script;
     struct hf_script_word *word;
@@ -30,17 +30,22 @@ static bool get_variable(const void *arg, const char *name, const char **out_val
     lookup->word->is_computed |= *out_value == NULL || json_is_null(inherited) ||
                                  hf_flink_variable_is_default(lookup->environment, name) ||
                                  json_object_get(variable, "computed") != NULL;
+    /* A later assignment may only be the default for the value of a Secret. */
+    if (variable == NULL && inherited == NULL &&
+        hf_flink_environment_has_secret(lookup->environment))
+        lookup->word->has_failed |=
+            !hf_script_assign(lookup->assigned, name, strlen(name), "", true);
     lookup->word->has_parameter |= name[0] >= '0' && name[0] <= '9';
     return *out_value != NULL;
 }
 
-void hf_script_word_expand(const json_t *assigned, const json_t *environment, const char *word,
+void hf_script_word_expand(json_t *assigned, const json_t *environment, const char *word,
                            struct hf_script_word *out)
 {
     const bool has_variable = strpbrk(word, "$`") != NULL;
 
     out->count = has_variable ? 2 : 1;
-    out->is_computed = out->has_parameter = false;
+    out->is_computed = out->has_parameter = out->has_failed = false;
     for (size_t i = 0; i < out->count; i++) {
         struct hf_variables variables = {
             .get = get_variable, .arg = &(struct lookup){assigned, environment, i == 1, out}};

@@ -17,10 +17,12 @@ struct hf_script_word {
     bool is_computed;
     /* It uses an argument of the script, as in "$1". */
     bool has_parameter;
+    /* No memory. */
+    bool has_failed;
 };
 
 /* `assigned` is an object that only the functions here change. `environment` is that of hf_flink_word_visit. */
-void hf_script_word_expand(const json_t *assigned, const json_t *environment, const char *word,
+void hf_script_word_expand(json_t *assigned, const json_t *environment, const char *word,
                            struct hf_script_word *out);
 /* Records an assignment to the first `size` bytes of `name`, if those are a variable's name. False: no memory. */
 HF_MUST_USE bool hf_script_assign(json_t *assigned, const char *name, size_t size,

@@ -1,7 +1,6 @@
 #include "maintenance/sources/workload_kinds.h"
 
 #include "backends/kubernetes/kubernetes_json.h"
-#include "base/text.h"
 
 #include <string.h>
 
@@ -26,12 +25,23 @@ const json_t *hf_workload_template(const json_t *workload)
     return template != NULL ? template : workload;
 }
 
-const char *hf_workload_cluster_id(const json_t *meta, const json_t *template_meta)
+const char *hf_workload_annotation(const json_t *workload, size_t level, const char *key)
 {
-    static const char key[] = "holdfast.io/cluster-id";
+    const json_t *template = hf_workload_template(workload);
+    const json_t *const holders[HF_WORKLOAD_LEVELS] = {
+        workload, hf_kube_below(workload, "spec", "jobTemplate"),
+        template != workload ? template : NULL};
 
-    return hf_text_or(hf_json_text(json_object_get(meta, "annotations"), key),
-                      hf_json_text(json_object_get(template_meta, "annotations"), key));
+    return hf_json_text(hf_kube_below(holders[level], "metadata", "annotations"), key);
+}
+
+const char *hf_workload_cluster_id(const json_t *workload)
+{
+    const char *id = "";
+
+    for (size_t level = 0; level < HF_WORKLOAD_LEVELS && id[0] == '\0'; level++)
+        id = hf_workload_annotation(workload, level, "holdfast.io/cluster-id");
+    return id;
 }
 
 bool hf_workload_is_revision(enum hf_ev_workload_kind kind, const json_t *workload)

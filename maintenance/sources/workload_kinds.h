@@ -24,8 +24,11 @@ extern const struct hf_workload_kind hf_workload_kinds[HF_WORKLOAD_KIND_COUNT];
 
 /* A pod is its own template. */
 const json_t *hf_workload_template(const json_t *workload);
-/* The annotation holdfast.io/cluster-id of a workload, or else of its pod template. "": there is none. */
-const char *hf_workload_cluster_id(const json_t *meta, const json_t *template_meta);
+/* An annotation of the workload (level 0), of its job template or of its pod template. "": there is none. */
+enum { HF_WORKLOAD_LEVELS = 3 };
+const char *hf_workload_annotation(const json_t *workload, size_t level, const char *key);
+/* The first holdfast.io/cluster-id of those levels, or "". */
+const char *hf_workload_cluster_id(const json_t *workload);
 /* Whether it is a current or an earlier revision of a Deployment or a DeploymentConfig. */
 bool hf_workload_is_revision(enum hf_ev_workload_kind kind, const json_t *workload);
 

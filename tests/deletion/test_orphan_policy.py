@@ -2,6 +2,7 @@
 from tests.deletion.clock import HOUR
 from tests.deletion.ha_store import COUNTER
 from tests.deletion.scenario import JOB_A, Scenario
+from tests.deletion.storage import read
 from tests.lib.failure import require
 
 
@@ -37,6 +38,7 @@ class OrphanPolicy(Scenario):
         self.kubernetes.api.forbidden_plurals.add("replicasets")
         self.addCleanup(self.kubernetes.api.forbidden_plurals.clear)
         self.assert_not_cleaned("")
+        self.assertRegex(read(self.daemon.log), b"orphans.not_checked .*replicasets")
         self.kubernetes.api.forbidden_plurals.clear()
         self.let_the_daemon_clean()
 

@@ -115,6 +115,14 @@ class UnknownStarts(WithRenamedPaths):
                 self.store_job(getattr(self, source), "blue", job, self.checkpoint(f"{self.cp1}/{job}", 2))
             self.assert_kept(used, is_kept, case)
 
+    def test_the_checkpoint_of_a_previous_owner_does_not_end_the_protection(self):
+        _, used, _ = self.renamed()
+        job = PluginJob(self, "blue", JOB_A, self.cp1)
+        job.complete(1)
+        job.suspend()
+        self.standby(arguments=["standalone-job", *OWN_JOB["holdfast"], "-s", "$(FROM)"])["status"] = {"readyReplicas": 1}
+        self.assert_kept(used, True, "")
+
     def test_an_annotation_on_one_pod_of_a_workload_counts(self):
         for owner, labels in ("StatefulSet", {}), ("Job", {}), ("ReplicaSet", {"pod-template-hash": "1"}):
             self.sandbox.reset({})

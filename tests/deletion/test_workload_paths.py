@@ -116,6 +116,8 @@ class WorkloadPaths(WithRenamedPaths):
                      (["sh", "-c", 'main() { start -d -s $FROM; }; function start { flink run "$@"; }; main'], 0, True),
                      (["sh", "-c", 'exec /opt/submit.sh \\\n -s `latest`'], 0, True), (["/opt/submit.sh", "-s", "$(FROM)"], 0, True),
                      (["sh", "-c", 'log() { echo; }; log a; stat -s $FROM; curl -s $FROM/a.sh'], 0, False),
+                     (["sh", "-c", 'standalone-job.sh $([ -n "$FROM" ] && echo "-s $FROM")'], 0, True), (["sh", "-c", 'flink run $(echo -s $FROM) a.jar'], 0, True),
+                     (["sh", "-c", 'set -- "$@" -s "$FROM"; standalone-job.sh "$@"'], 0, True), (["standalone-job", "-s", "vault:secret/data/orders#path"], 0, True),
                      (["sh", "-c", "kill -s $SIGNAL 1; flink run -p $FROM a.jar"], 0, False)):
             _, used, _ = self.renamed()
             workload = self.workload(case[0])
@@ -144,12 +146,20 @@ class WorkloadPaths(WithRenamedPaths):
     def test_a_literal_default_that_a_sourced_file_can_override_keeps_every_snapshot(self):
         for script, is_kept in (("source /vault/restore", True), ("set -a; . /secret/env; set +a", True), ("[ -f /a ] && . /a", True), ("if [ -f /a ]; then . /a; fi", True),
                                 ("export $(cat /a | xargs)", True), ('eval "$(vault env)"', True), (". /conf/env.sh; . /secret/env.sh", True), ("source <(vault env)", True),
+                                ('while IFS== read -r k v; do export "$k=$v"; done </a', True),
                                 (". /conf/env.sh", False), ('. "$(dirname "$0")/env.sh"', False), ("find . /a; export A=$(date) # source /a", False)):
             _, used, other = self.renamed()
             self.kubernetes.api.store("configmaps", {"metadata": {"name": "conf"}, "data": {"env.sh": "A=b"}})
             self.kubernetes.add_workload("deployments", "orders", {"args": ["sh", "-c", script + '\nstandalone-job.sh -s "$FROM"'], "env": [{"name": "FROM", "value": other}]},
                                          [{"name": "conf", "configMap": {"name": "conf"}}])
             self.assert_kept(used, is_kept, script)
+
+    def test_a_script_or_bash_can_take_the_variable_from_a_secret_despite_a_literal(self):
+        for script, container, is_kept in (('if [ -z "$FROM" ]; then FROM=PATH; fi', {"envFrom": [SECRET]}, True), ("FROM=PATH", {"envFrom": [SECRET]}, False),
+                                           ("", {"env": [{"name": "BASH_ENV", "value": "/vault/env"}, {"name": "FROM", "value": "/a/savepoint-aaaaaa-0123456789ab"}]}, True)):
+            _, used, other = self.renamed()
+            self.kubernetes.add_workload("deployments", "orders", {"args": ["bash", "-c", script.replace("PATH", other) + '\nstandalone-job.sh -s "$FROM"'], **container})
+            self.assert_kept(used, is_kept, (script, container))
 
     def test_a_path_like_that_of_a_usage_text_counts_unless_it_is_printed(self):
         for arguments in ["standalone-job", "-s", "/mnt/path/to/restore"], ["sh", "-c", 'echo "execution.savepoint.path: /path/to/a" >>config.yaml']:
@@ -272,16 +282,39 @@ class WorkloadPaths(WithRenamedPaths):
 
     def test_a_cron_job_with_an_unreadable_cluster_id_keeps_an_orphan_unless_it_is_a_chore(self):
         for container, code in (({"args": ["holdfast", "prune", "s3://bucket/flink"]}, 0), ({"image": "registry:5000/a/kubectl:1.30", "args": ["-n", "flink"]}, 0),
-                                ({"image": "a/flink-holdfast:1.20"}, 5), ({"image": "orders", "args": ["--flink"]}, 5)):
+                                ({"image": "a/flink-holdfast:1.20"}, 5), ({"image": "orders", "args": ["--flink"]}, 5),
+                                ({"image": "kubectl", "args": ["flink", "run-application", "-Dkubernetes.cluster-id=$ID"]}, 5)):
             self.renamed()
             self.start("kubernetes", self.cp2)
             self.kubernetes.add_workload("cronjobs", "orders", container)
             self.assertEqual(self.clean_orphan().code, code, self.explain(str(container)))
 
-    def test_a_cluster_id_on_the_pod_template_counts(self):
+    def test_annotations_on_a_job_template_or_a_pod_template_count(self):
+        for plural, template in ("deployments", "template"), ("cronjobs", "jobTemplate"):
+            _, used, other = self.renamed()
+            self.workload(["/start"], plural)["spec"][template]["metadata"] = {"annotations": {"holdfast.io/cluster-id": "blue", "holdfast.io/restore-path": used}}
+            self.assert_kept(used, True, plural)
+            self.assert_deleted(other + "/_metadata")
+            self.start("kubernetes", self.cp2)
+            self.assertIn("(suspended)", self.clean_orphan().output)
+
+    def test_unread_settings_of_a_workload_in_another_namespace_keep_the_cluster(self):
+        properties = [{"name": "FLINK_PROPERTIES", "valueFrom": {"secretKeyRef": {"name": "a", "key": "b"}}}]
+        for option, variables, code in ("cluster-id=blue", properties, 5), ("cluster-id=blue", [], 5), ("namespace=default", properties, 5), ("cluster-id=green", [], 0):
+            self.renamed()
+            self.start("kubernetes", self.cp2)
+            self.kubernetes.add_workload("deployments", "orders", {"args": ["standalone-job", "-Dkubernetes." + option], "env": variables})
+            self.kubernetes.api.resources["deployments", "orders"]["metadata"]["namespace"] = "empty"
+            self.assertEqual(self.clean_orphan().code, code, self.explain(f"{option}, {variables}"))
+
+    def test_a_pending_pod_in_another_namespace_owns_the_cluster_that_it_configures(self):
         self.start("kubernetes", self.cp2)
-        self.workload(["/start"])["spec"]["template"]["metadata"] = {"annotations": {"holdfast.io/cluster-id": "blue"}}
-        self.assertIn("(suspended)", self.clean_orphan().output)
+        self.kubernetes.api.store("pods", {"metadata": {"name": "orders", "namespace": "empty"}, "status": {"phase": "Pending"},
+                                           "spec": {"containers": [{"args": ["standalone-job", "-Dkubernetes.cluster-id=blue", "-Dkubernetes.namespace=default"]}]}})
+        self.assertEqual(self.clean_orphan().code, 5, self.explain(""))
+        self.kubernetes.api.namespaced_only.update(("deployments", "pods"))
+        self.addCleanup(self.kubernetes.api.namespaced_only.clear)
+        self.assertIn("not checked: owners in other namespaces", self.holdfast("orphans", "list", "--kubernetes", "-n", "default").output)
 
     def test_a_secret_can_override_the_cluster_id_of_an_earlier_config_map(self):
         self.start("kubernetes", self.cp2)
@@ -308,6 +341,8 @@ class WorkloadPaths(WithRenamedPaths):
             result = self.expire()
             self.check(result.code == 8 and f"not checked: {plural}" in result.output, "no refusal")
             self.assert_intact(used)
+        self.forbid("cronjobs")
+        self.assertIn("cronjobs, replicationcontrollers (no permission", self.expire().output)
 
     def test_an_older_role_does_not_stop_the_copies_of_a_mirror(self):
         self.forbid("replicasets")
