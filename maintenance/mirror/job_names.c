@@ -109,7 +109,7 @@ static void mark_job(const struct hf_mirror_series *s, const struct hf_mirror_jo
     const bool was_named = hf_json_text(previous, "id")[0] != '\0';
     const bool is_named = hf_text_or(job->id, NULL) != NULL;
     /* A job with a fixed ID may have started without its state. */
-    const bool has_restarted = was_named && is_named &&
+    const bool has_restarted = before != NULL && job->id != NULL &&
                                strcmp(hf_json_text(previous, "id"), job->id) == 0 &&
                                id <= (uint64_t)hf_json_int(before->record, "checkpoint") &&
                                !HF_MUTANT(mirror_forgets_earlier_run);

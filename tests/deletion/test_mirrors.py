@@ -915,11 +915,14 @@ class JobsFromMirrors(MirrorScenario):
             self.complete(number, job=self.cp1)
             self.assertNotEqual(self.holdfast("recover", JOB_A, "-q").code, 0, self.explain(str(number)))
 
+    def assert_retirement_keeps(self, cluster, numbers):
+        result = self.holdfast("clusters", "delete", cluster, "--with-files", "--mirror", self.uri(self.to), "--yes")
+        self.assertEqual((self.numbers(), "restore points of other jobs" in result.output), (numbers, True), self.explain(cluster))
+
     def test_the_restore_points_of_a_predecessor_are_not_deleted_unnoticed(self):
         self.replace_job()
         for cluster in "green", "blue":
-            result = self.holdfast("clusters", "delete", cluster, "--with-files", "--mirror", self.uri(self.to), "--yes")
-            self.assertEqual((self.numbers(), "restore points of other jobs" in result.output), ([4, 6], True), self.explain(cluster))
+            self.assert_retirement_keeps(cluster, [4, 6])
         self.clock.advance(wall=2 * HOUR)
         result = self.holdfast("checkpoints", "delete", os.path.dirname(self.points()[0]), "--ended", "--holdfast", "--dry-run")
         self.assertIn("1 earlier job(s)", result.output)
@@ -937,8 +940,7 @@ class JobsFromMirrors(MirrorScenario):
             job.cancel()
             job.session.close()
             self.clock.advance(wall=2 * HOUR)
-            result = self.holdfast("clusters", "delete", "green", "--with-files", "--mirror", self.uri(self.to), "--yes")
-            self.assertEqual((self.numbers(), "restore points of other jobs" in result.output), ([4, 8], True), self.explain(str(suffixes)))
+            self.assert_retirement_keeps("green", [4, 8])
 
     def test_the_last_restore_point_before_a_start_without_state_remains(self):
         for number in 7, 8, 1, 2, 3:
