@@ -15,6 +15,7 @@
 #include "maintenance/sources/application_job.h"
 #include "maintenance/sources/flink_kubernetes_settings.h"
 #include "maintenance/sources/flink_operator.h"
+#include "maintenance/sources/pod_roles.h"
 #include "maintenance/sources/result_stores.h"
 #include "maintenance/sources/workload_kinds.h"
 #include "backends/kubernetes/kubernetes_json.h"
@@ -24,7 +25,6 @@
 #include "gc/orphans/cluster_path.h"
 #include "gc/paths.h"
 
-#include <ctype.h>
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
@@ -108,94 +108,6 @@ static const json_t *index_get(const struct observer *o, enum key by, const char
 
     index_key(o, by, namespace_, text, size, key);
     return json_object_get(o->index, key);
-}
-
-/* ------------------------------------------------------------------------------- words */
-
-/* Looks for a word in any case; `word` itself is in lower case. */
-static bool has_word(const char *text, const char *word)
-{
-    size_t size = strlen(word);
-
-    for (; *text != '\0'; text++) {
-        size_t same = 0;
-        while (same < size && tolower((unsigned char)text[same]) == word[same])
-            same++;
-        if (same == size)
-            return true;
-    }
-    return false;
-}
-
-/* Looks for a word in every text of a pod's specification; the word is in lower case. */
-static bool spec_has(const json_t *value, const char *word)
-{
-    json_t *member;
-    const char *key;
-    size_t i;
-
-    if (json_is_string(value))
-        return has_word(json_string_value(value), word);
-    json_array_foreach((json_t *)(uintptr_t)value, i, member)
-    {
-        if (spec_has(member, word))
-            return true;
-    }
-    json_object_foreach((json_t *)(uintptr_t)value, key, member)
-    {
-        if (spec_has(member, word))
-            return true;
-    }
-    return false;
-}
-
-/* "jobmanager" and "standalone-job" are the arguments that start a JobManager in Flink's image. */
-static bool is_manager(const json_t *containers)
-{
-    return spec_has(containers, "jobmanager") || spec_has(containers, "standalone-job");
-}
-
-/* Whether each container runs Holdfast's CLI, or has the image of a tool that cannot run Flink, and none sets a cluster ID. */
-static bool is_chore(const json_t *containers)
-{
-    static const char *const tools[] = {"holdfast", "kubectl", "curl",  "busybox",
-                                        "aws-cli",  "mc",      "rclone"};
-    const json_t *container;
-    size_t i;
-
-    json_array_foreach(containers, i, container)
-    {
-        const json_t *command = json_object_get(container, "command");
-        const char *program =
-            hf_text_or(json_string_value(json_array_get(
-                           command != NULL ? command : json_object_get(container, "args"), 0)),
-                       "");
-        const char *image = hf_cluster_path_name(hf_json_text(container, "image"));
-        const size_t size = strcspn(image, ":@");
-        bool is_tool = strcmp(hf_cluster_path_name(program), "holdfast") == 0;
-        for (size_t k = 0; k < HF_COUNT_OF(tools); k++)
-            is_tool |= strlen(tools[k]) == size && strncmp(image, tools[k], size) == 0;
-        if (!is_tool)
-            return false;
-    }
-    return !spec_has(containers, "kubernetes.cluster-id");
-}
-
-/* JobManager or TaskManager, by the label `component`, else by the arguments. Both words or
- * neither: unknown. */
-static enum hf_ev_component component_of(const json_t *labels, const json_t *containers)
-{
-    const char *label = hf_json_text(labels, "component");
-
-    if (strcmp(label, "jobmanager") == 0)
-        return HF_EV_JOB_MANAGER;
-    if (strcmp(label, "taskmanager") == 0)
-        return HF_EV_TASK_MANAGER;
-    bool manager = is_manager(containers);
-    bool task = spec_has(containers, "taskmanager");
-    return manager == task ? HF_EV_COMPONENT_UNKNOWN
-           : manager       ? HF_EV_JOB_MANAGER
-                           : HF_EV_TASK_MANAGER;
 }
 
 /* ---------------------------------------------------------------------------- whose it is */
@@ -377,8 +289,8 @@ static bool is_labelled(struct observer *o, struct owners *owners, const struct 
 static void owners_by_settings(struct observer *o, struct owners *owners, const struct candidate *c)
 {
     const json_t *containers = json_object_get(c->pod.spec, "containers");
-    enum hf_ev_component component = component_of(c->pod.labels, containers);
-    bool manages = component == HF_EV_JOB_MANAGER || is_manager(containers);
+    enum hf_ev_component component = hf_pod_component(c->pod.labels, containers);
+    bool manages = component == HF_EV_JOB_MANAGER || hf_pod_has_job_manager(containers);
     char configured[HF_KUBE_NAMESPACE_MAX + 1] = "";
     struct hf_flink_ids ids;
     const json_t *id;
@@ -387,9 +299,10 @@ static void owners_by_settings(struct observer *o, struct owners *owners, const 
     if (is_labelled(o, owners, c))
         return;
     /* A custom image may start a JobManager without any argument that says so. */
-    const bool may_be_custom = c->rests && !(c->kind == HF_EV_CRON_JOB && is_chore(containers));
-    if (!manages && !spec_has(containers, "cluster-id") &&
-        !(c->rests && component != HF_EV_TASK_MANAGER && spec_has(containers, "flink")))
+    const bool may_be_custom =
+        c->rests && !(c->kind == HF_EV_CRON_JOB && hf_pod_is_chore(containers));
+    if (!manages && !hf_pod_spec_has(containers, "cluster-id") &&
+        !(c->rests && component != HF_EV_TASK_MANAGER && hf_pod_spec_has(containers, "flink")))
         return;
     if (!hf_flink_settings_read(&o->settings, &c->pod, &ids)) {
         owners->status = HF_NO_MEMORY;
@@ -480,10 +393,10 @@ static void workload_add(struct hf_evidence *evidence, const struct hf_ev_worklo
                          const json_t *containers)
 {
     if (evidence->cluster.mode == HF_EV_MODE_UNKNOWN) {
-        if (spec_has(containers, "kubernetes-session"))
+        if (hf_pod_spec_has(containers, "kubernetes-session"))
             evidence->cluster.mode = HF_EV_SESSION;
-        else if (spec_has(containers, "kubernetes-application") ||
-                 spec_has(containers, "standalone-job"))
+        else if (hf_pod_spec_has(containers, "kubernetes-application") ||
+                 hf_pod_spec_has(containers, "standalone-job"))
             evidence->cluster.mode = HF_EV_APPLICATION;
     }
     (void)hf_evidence_add_workload(evidence, row);
@@ -503,7 +416,7 @@ static enum hf_status workload_visit(void *arg, json_t *item)
     hf_observation_count(o->out);
     if (hf_workload_is_revision(row.kind, item))
         return HF_OK;
-    row.component = component_of(labels, containers);
+    row.component = hf_pod_component(labels, containers);
     row.owner_uid = hf_json_text(hf_kube_owner(meta), "uid");
     row.kept_for = hf_json_text(json_object_get(meta, "annotations"), "holdfast.io/keep");
     workload_count(item, &row);
@@ -571,8 +484,8 @@ static void pod_add(struct hf_evidence *evidence, const json_t *item)
     const json_t *meta = json_object_get(item, "metadata");
     const json_t *owner = hf_kube_owner(meta);
     struct hf_ev_pod row = {
-        .component = component_of(json_object_get(meta, "labels"),
-                                  hf_kube_below(item, "spec", "containers")),
+        .component = hf_pod_component(json_object_get(meta, "labels"),
+                                      hf_kube_below(item, "spec", "containers")),
         .namespace_ = hf_json_text(meta, "namespace"),
         .name = hf_json_text(meta, "name"),
         .uid = hf_json_text(meta, "uid"),
@@ -698,7 +611,8 @@ static enum hf_ev_backend running_backend(const json_t *item)
                     hf_kube_below(item, "metadata", "generation")))
         return HF_EV_BACKEND_UNKNOWN;
     /* The plugin's class for the operator differs from Flink's own only in the case of "HA". */
-    if (strstr(type, ".KubernetesHAServicesFactory") != NULL || has_word(type, "holdfast"))
+    if (strstr(type, ".KubernetesHAServicesFactory") != NULL ||
+        strcasestr(type, "holdfast") != NULL)
         return HF_EV_HOLDFAST;
     return strcasecmp(type, "zookeeper") == 0    ? HF_EV_ZOOKEEPER
            : strcasecmp(type, "kubernetes") == 0 ? HF_EV_KUBERNETES

@@ -5,6 +5,7 @@
 #include "base/text.h"
 #include "maintenance/roots/roots.h"
 #include "maintenance/sources/application_job.h"
+#include "maintenance/sources/pod_roles.h"
 #include "maintenance/sources/restore_words.h"
 
 #include <stdio.h>
@@ -13,28 +14,10 @@
 
 enum { KEY_SIZE = 640 };
 
-static bool may_start_flink(const json_t *value)
+static bool may_start_flink(const json_t *spec)
 {
-    static const char *const words[] = {"flink", "jobmanager", "standalone-job", "savepoint"};
-    json_t *member;
-    const char *key;
-    size_t i;
-
-    for (i = 0; json_is_string(value) && i < HF_COUNT_OF(words); i++) {
-        if (strcasestr(json_string_value(value), words[i]) != NULL)
-            return true;
-    }
-    json_array_foreach(value, i, member)
-    {
-        if (may_start_flink(member))
-            return true;
-    }
-    json_object_foreach((json_t *)(uintptr_t)value, key, member)
-    {
-        if (may_start_flink(member))
-            return true;
-    }
-    return false;
+    return hf_pod_spec_has(spec, "flink") || hf_pod_spec_has(spec, "savepoint") ||
+           hf_pod_has_job_manager(spec);
 }
 
 /* A resource that repeats an owner which is read too. */
