@@ -32,7 +32,10 @@ static const char *doubt_of_writer(const struct hf_mirror_series *s,
         return "this checkpoint has other operators than the newest one, so another application or "
                "an earlier version of the job wrote it";
     if (hf_mirror_point_job(point)[0] != '\0')
-        return NULL;
+        return point != hf_mirror_series_newest(s) && hf_mirror_is_last_of_run(s, point)
+                   ? "the checkpoint IDs have restarted since this checkpoint, so it is the last "
+                     "one of an earlier run"
+                   : NULL;
     if (hf_json_text(newest, "id")[0] != '\0')
         return "no HA source has listed the job of this checkpoint, so it may be of an earlier job "
                "in the same directory";

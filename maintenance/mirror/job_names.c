@@ -9,6 +9,8 @@
 #include <stdio.h>
 #include <string.h>
 
+enum { RESTARTS_MAX = 5 };
+
 /* The newest restore point if the checkpoint's ID or its operators do not continue it, or NULL. */
 static const struct hf_mirror_point *point_before_restart(const struct hf_mirror_series *s,
                                                           uint64_t id, const char *digest,
@@ -108,11 +110,6 @@ static void mark_job(const struct hf_mirror_series *s, const struct hf_mirror_jo
     const json_t *previous = before != NULL ? json_object_get(before->record, "job") : NULL;
     const bool was_named = hf_json_text(previous, "id")[0] != '\0';
     const bool is_named = hf_text_or(job->id, NULL) != NULL;
-    /* A job with a fixed ID may have started without its state. */
-    const bool has_restarted = before != NULL && job->id != NULL &&
-                               strcmp(hf_json_text(previous, "id"), job->id) == 0 &&
-                               id <= (uint64_t)hf_json_int(before->record, "checkpoint") &&
-                               !HF_MUTANT(mirror_forgets_earlier_run);
 
     json_object_del(names, "is_ambiguous");
     json_object_del(names, "is_assumed");
@@ -125,9 +122,43 @@ static void mark_job(const struct hf_mirror_series *s, const struct hf_mirror_jo
     }
     if (job->has_several_jobs)
         mark_writer(s, job, id, names);
-    else if (before != NULL &&
-             (was_named ? has_restarted : json_object_get(previous, "writer") == NULL))
+    else if (before != NULL && !was_named && json_object_get(previous, "writer") == NULL)
         json_object_set_new(names, "follows", json_string(before->name));
+}
+
+/* Keeps the list sorted, and drops its oldest entry if it is full. */
+static void add_restart(json_t *restarts, const char *point)
+{
+    size_t at = 0;
+
+    while (at < json_array_size(restarts) &&
+           strcmp(json_string_value(json_array_get(restarts, at)), point) < 0)
+        at++;
+    if (strcmp(hf_text_or(json_string_value(json_array_get(restarts, at)), ""), point) != 0)
+        json_array_insert_new(restarts, at, json_string(point));
+    if (json_array_size(restarts) > RESTARTS_MAX)
+        json_array_remove(restarts, 0);
+}
+
+/* A job may have started without its state, or from an older one. The first checkpoints of the new run can count as older
+ * than the last one of the earlier run, so the marks of all restore points are merged. */
+static void mark_restarts(const struct hf_mirror_series *s, uint64_t id, const char *digest,
+                          json_t *names)
+{
+    const struct hf_mirror_point *newest = hf_mirror_series_newest(s);
+    json_auto_t *restarts = json_array();
+
+    for (size_t i = 0; i < s->point_count; i++) {
+        if (hf_mirror_is_last_of_run(s, &s->points[i]))
+            add_restart(restarts, s->points[i].name);
+    }
+    if (newest != NULL && id <= (uint64_t)hf_json_int(newest->record, "checkpoint") &&
+        strcmp(digest, hf_json_text(newest->record, "sha256")) != 0 &&
+        !HF_MUTANT(mirror_forgets_earlier_run))
+        add_restart(restarts, newest->name);
+    json_object_del(names, "restarts");
+    if (json_array_size(restarts) > 0)
+        json_object_set(names, "restarts", restarts);
 }
 
 json_t *hf_mirror_job_names(const struct hf_mirror_series *series, const struct hf_mirror_job *job,
@@ -151,6 +182,8 @@ json_t *hf_mirror_job_names(const struct hf_mirror_series *series, const struct 
 
     json_object_set_new(names, "operators", json_sprintf("%016" PRIx64, outline->operator_sum));
     mark_job(series, job, outline->head.checkpoint_id, digest, names);
+    if (!job->has_several_jobs)
+        mark_restarts(series, outline->head.checkpoint_id, digest, names);
     for (size_t i = 0; i < HF_COUNT_OF(texts); i++) {
         if (hf_text_or(texts[i][1], NULL) != NULL)
             json_object_set_new(names, texts[i][0], json_string(texts[i][1]));

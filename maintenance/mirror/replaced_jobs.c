@@ -69,6 +69,29 @@ static bool is_last_of_application(const struct hf_mirror_point *point,
     return true;
 }
 
+static bool has_restart(const struct hf_mirror_point *marker, const struct hf_mirror_point *point)
+{
+    const json_t *name;
+    size_t i;
+
+    json_array_foreach(json_object_get(json_object_get(marker->record, "job"), "restarts"), i, name)
+    {
+        if (strcmp(hf_text_or(json_string_value(name), ""), point->name) == 0)
+            return true;
+    }
+    return false;
+}
+
+bool hf_mirror_is_last_of_run(const struct hf_mirror_series *series,
+                              const struct hf_mirror_point *point)
+{
+    for (size_t i = 0; i < series->point_count; i++) {
+        if (has_restart(&series->points[i], point))
+            return true;
+    }
+    return false;
+}
+
 bool hf_mirror_is_last_of_replaced_job(const struct hf_mirror_series *series, size_t index)
 {
     const struct hf_mirror_point *point = &series->points[index];
@@ -77,7 +100,9 @@ bool hf_mirror_is_last_of_replaced_job(const struct hf_mirror_series *series, si
 
     if (newest == NULL || newest <= point || HF_MUTANT(mirror_forgets_replaced_job))
         return false;
-    if (strcmp(hf_json_text(json_object_get(newest->record, "job"), "follows"), point->name) == 0)
+    if (has_restart(newest, point) ||
+        (job[0] == '\0' &&
+         strcmp(hf_json_text(json_object_get(newest->record, "job"), "follows"), point->name) == 0))
         return true;
     /* An archived record does not show its job. */
     if (point->record == NULL)

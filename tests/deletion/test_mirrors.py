@@ -858,7 +858,7 @@ class JobsFromMirrors(MirrorScenario):
         self.mirror_applications((1, 1), (1, 2), (2, 3), (2, 4), (3, 1), (3, 5), (4, 6), (4, 7))
         self.assertEqual(self.numbers(), [2, 4, 5, 7], self.explain(""))
         self.mirror_applications((2, 8), (2, 9))
-        self.assertEqual(self.numbers(), [2, 5, 7, 9], self.explain(""))
+        self.assertEqual(self.numbers(), [2, 4, 5, 7, 9], self.explain(""))
 
     def test_an_unseen_successor_with_other_operators_does_not_get_the_name_of_its_predecessor(self):
         self.mirror_in_turn(({JOB_A: 1}, 1))
@@ -951,12 +951,25 @@ class JobsFromMirrors(MirrorScenario):
             self.mirrored(number)
         self.assertEqual(self.numbers(), [8, 3], self.explain(""))
         self.assertRegex(self.prepare("checkpoints", "restore-advice", self.uri(self.to), JOB_A).output, "-s [^ ]*Z-3-")
+        runs = []
+        for run, kept in (1, [8, 3, 1]), (5, [3, 1, 1, 1, 1, 1]), (6, [1] * 6):
+            while len(runs) < run:
+                self.storage.snapshot()
+                self.clock.advance(wall=HOUR)
+                shutil.rmtree(self.job)
+                runs.append(self.mirrored(1, self.shared()))
+            self.assertEqual(self.numbers(), kept, self.explain(str(run)))
 
-    def test_without_a_source_the_restore_point_before_the_last_restart_of_the_ids_remains(self):
+    def test_the_earlier_run_remains_if_the_new_one_passes_its_ids_within_a_minute(self):
+        for number in 4, 1, 2, 8, 9, 10:
+            self.mirrored(number, self.shared())
+        self.assertEqual((4 in self.numbers(), self.numbers()[-1]), (True, 10), self.explain(""))
+
+    def test_without_a_source_the_restore_point_before_each_restart_of_the_ids_remains(self):
         self.mirror_in_turn(*(({}, each) for each in (7, 8, 1, 2, 9, 10)))
         self.assertEqual(self.numbers(), [8, 10], self.explain(""))
         self.mirror_in_turn(({}, 3), ({}, 4))
-        self.assertEqual(self.numbers(), [10, 4], self.explain(""))
+        self.assertEqual(self.numbers(), [8, 10, 4], self.explain(""))
 
     def test_a_mirrors_directory_remains_for_an_unlisted_job_that_has_only_jars(self):
         series = os.path.dirname(self.mirrored(1))
