@@ -2590,6 +2590,7 @@ paths:
                         hidden: {type: boolean}
                         application: {type: string}
                         unverified: {type: boolean}
+                        owner: {type: string}
                         lender: {type: string}
                         object: {type: string}
                         checkpoint: {type: integer}

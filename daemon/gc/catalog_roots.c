@@ -39,6 +39,7 @@ struct listing {
     struct hf_cluster_label label;
     struct hf_cluster_info info;
     uint64_t fence; /* 0: it has no leader */
+    struct hf_cluster_owner owner;
     struct hf_yarn_election election;
     /* The key prefix of the last job that was listed. */
     char last_job[HF_KEY_SIZE_MAX + 1];
@@ -74,6 +75,8 @@ static void cluster_enter(struct listing *l, const char *path, size_t size)
     snprintf(l->cluster.path, sizeof l->cluster.path, "%.*s", (int)size, path);
     l->label = hf_cluster_label(l->cluster.path);
     l->fence = hf_leader_get(l->ks, l->cluster.path, &leader) ? leader.fence : 0;
+    if (!hf_cluster_owner_get(l->ks, &l->cluster, &l->owner))
+        l->owner.id[0] = '\0';
     hf_yarn_election_get(l->ks, l->cluster.path, UINT64_MAX, &l->election);
     if (hf_cluster_get(l->ks, &l->cluster, &l->info))
         return;
@@ -124,6 +127,7 @@ static void writers_add(struct listing *l, const struct job *job, const char *ne
                            .uri = registered,
                            .job = job->id,
                            .is_led = l->fence != 0,
+                           .owner = l->owner.id,
                            .self_contained = job->is_self_contained};
 
     if (base[0] != '\0') {
@@ -576,7 +580,7 @@ void hf_catalog_roots_restrict(struct hf_roots *roots, const char *patterns)
             if (HF_MUTANT(roots_drop_hidden_clusters))
                 continue;
             root.cluster = hf_cluster_alias(root.cluster, alias);
-            root.application = "";
+            root.application = root.owner = "";
         }
         hf_roots_add(&shown, &root);
     }

@@ -50,9 +50,9 @@ void hf_roots_wire(struct hf_wire *w, struct hf_roots *roots)
     HF_WIRE(w, count);
     for (size_t i = 0; i < count && hf_wire_is_good(w); i++) {
         struct hf_root root = w->reads ? (struct hf_root){0} : roots->at[i];
-        const char **texts[] = {&root.uri,         &root.source,   &root.cluster,
-                                &root.job,         &root.lender,   &root.object,
-                                &root.application, &root.workload, &root.own_job};
+        const char **texts[] = {&root.uri,     &root.source, &root.cluster,     &root.job,
+                                &root.lender,  &root.object, &root.application, &root.workload,
+                                &root.own_job, &root.owner};
         hf_background_yield();
         HF_WIRE(w, root); /* the next loop replaces its pointers */
         for (size_t k = 0; k < HF_COUNT_OF(texts); k++)

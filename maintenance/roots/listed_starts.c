@@ -129,7 +129,8 @@ static bool has_registered(const struct hf_listed_starts *s, const struct hf_roo
     if (strncmp(start->own_job, "holdfast ", strlen("holdfast ")) != 0)
         return true;
     for (const struct hf_root *root = s->roots.at; root < s->roots.at + s->roots.count; root++) {
-        if (root->is_led && hf_root_shares_job(start, root))
+        if (root->is_led && hf_root_shares_job(start, root) &&
+            (root->owner[0] == '\0' || strcmp(root->owner, start->owner) == 0))
             return true;
     }
     return false;

@@ -20,9 +20,9 @@ static const char *const states[] = {"active", "quarantined", "trash", "declared
 void hf_roots_add(struct hf_roots *roots, const struct hf_root *root)
 {
     struct hf_root copy = *root;
-    const char **texts[] = {&copy.uri,         &copy.source,   &copy.cluster,
-                            &copy.job,         &copy.lender,   &copy.object,
-                            &copy.application, &copy.workload, &copy.own_job};
+    const char **texts[] = {&copy.uri,     &copy.source, &copy.cluster,     &copy.job,
+                            &copy.lender,  &copy.object, &copy.application, &copy.workload,
+                            &copy.own_job, &copy.owner};
     size_t size = 0;
 
     hf_background_yield();
@@ -224,6 +224,8 @@ json_t *hf_root_to_json(const struct hf_root *root)
         json_object_set_new(entry, "unverified", json_true());
     if (root->is_led)
         json_object_set_new(entry, "led", json_true());
+    if (root->owner != NULL && root->owner[0] != '\0')
+        json_object_set_new(entry, "owner", json_string(root->owner));
     if (root->ended_ms != 0)
         json_object_set_new(entry, "ended_ms", json_integer((json_int_t)root->ended_ms));
     return entry;
@@ -310,6 +312,7 @@ void hf_roots_add_json(struct hf_roots *roots, const json_t *entry)
                      .cluster = hf_json_text(entry, "cluster"),
                      .job = hf_json_text(entry, "job"),
                      .application = hf_json_text(entry, "application"),
+                     .owner = hf_json_text(entry, "owner"),
                      .lender = hf_json_text(entry, "lender"),
                      .object = hf_json_text(entry, "object"),
                      .checkpoint = checkpoint,

@@ -71,6 +71,8 @@ struct hf_root {
     /* Not "": the only job whose checkpoints supersede this restore path of a workload, as "SOURCE /CLUSTER JOB". On
      * ZooKeeper, CLUSTER is the path of the cluster's znode. */
     const char *own_job;
+    /* With the plugin's HF_ROOT_WRITER: the ID of the cluster's owner. With `own_job`: the ID that the workload would register. */
+    const char *owner;
     /* Of a path in a workload's settings: whether the workload runs a JobManager in application mode, whose job is known.
      * Otherwise a checkpoint of its cluster proves nothing, because it may be of another job or an earlier deployment. */
     enum { HF_OF_NO_WORKLOAD, HF_OF_IDLE_WORKLOAD, HF_OF_RUNNING_APPLICATION } activity;

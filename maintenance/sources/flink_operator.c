@@ -257,6 +257,7 @@ static void on_workload_path(void *arg, const struct hf_workload_path *found)
         found->is_mention || (found->is_overridden && !hf_uri_is_remote(found->path));
     l.root.activity = found->runs_application ? HF_OF_RUNNING_APPLICATION : HF_OF_IDLE_WORKLOAD;
     l.root.own_job = found->own_job;
+    l.root.owner = found->owner;
     if (found->cluster_id != NULL) {
         snprintf(cluster, sizeof cluster, "%.*s/%s", (int)strcspn(l.root.cluster, "/"),
                  l.root.cluster, found->cluster_id);

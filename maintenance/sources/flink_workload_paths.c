@@ -197,10 +197,17 @@ static void report(struct hf_workload_reader *r, const struct object *o,
                    struct hf_workload_path found)
 {
     char own_job[HF_APPLICATION_JOB_SIZE];
+    char owner[KEY_SIZE];
     struct hf_flink_ids ids = {0};
 
-    if (o->has_application && hf_application_job(&r->settings, &o->pod, o->job_argument, own_job))
+    if (o->has_application && hf_application_job(&r->settings, &o->pod, o->job_argument, own_job) &&
+        hf_flink_settings_value(&r->settings, &o->pod, "holdfast.owner", owner, sizeof owner,
+                                NULL)) {
+        const json_t *workload = strcmp(o->kind, "Pod") == 0 ? hf_kube_owner(o->meta) : o->meta;
         found.own_job = own_job;
+        found.owner =
+            owner[0] == '\0' || strcmp(owner, "auto") == 0 ? hf_json_text(workload, "uid") : owner;
+    }
     if (!o->is_resource && (found.path == NULL || found.is_renamed)) {
         const bool is_read = hf_flink_settings_read(&r->settings, &o->pod, &ids);
         found.cluster_id = hf_text_or(

@@ -21,7 +21,7 @@ struct hf_workload_path {
     /* It runs a JobManager in application mode, and no client. Unless `path` identifies a snapshot, its job is known too. */
     bool runs_application;
     /* As in struct hf_root, or NULL. */
-    const char *own_job;
+    const char *own_job, *owner;
     /* Unless `path` identifies a snapshot: the cluster ID that the workload sets. NULL: it is unknown. */
     const char *cluster_id;
     /* Nothing shows that the workload starts Flink, so the path may be an example. */

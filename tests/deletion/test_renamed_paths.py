@@ -15,7 +15,7 @@ from tests.deletion.test_daemon_records import WithRecorder
 from tests.deletion.test_retention import JOB_C, MONTH
 
 #: For each source, the options of a JobManager in application mode whose job is JOB_A in the cluster blue.
-OWN_JOB = {source: [f"-Dhigh-availability.type={service}", "-Dhigh-availability.cluster-id=blue", "-Dkubernetes.cluster-id=blue", "--job-id", JOB_A]
+OWN_JOB = {source: [f"-Dhigh-availability.type={service}", "-Dhigh-availability.cluster-id=blue", "-Dkubernetes.cluster-id=blue", "-Dholdfast.owner=first", "--job-id", JOB_A]
            for source, service in (("holdfast", "io.holdfast.flink.HoldfastHaServicesFactory"), ("kubernetes", "kubernetes"), ("zookeeper", "zookeeper"))}
 
 

@@ -123,6 +123,14 @@ class UnknownStarts(WithRenamedPaths):
         self.standby(arguments=["standalone-job", *OWN_JOB["holdfast"], "-s", "$(FROM)"])["status"] = {"readyReplicas": 1}
         self.assert_kept(used, True, "")
 
+    def test_the_checkpoint_of_a_running_cluster_with_another_owner_does_not_end_the_protection(self):
+        for uid, is_kept in ("first", False), ("second", True):
+            _, used, _ = self.renamed()
+            PluginJob(self, "blue", JOB_A, self.cp1, owner="first").complete(1)
+            workload = self.standby(arguments=["standalone-job", *OWN_JOB["holdfast"], "-Dholdfast.owner=auto", "-s", "$(FROM)"])
+            workload["metadata"]["uid"], workload["status"] = uid, {"readyReplicas": 1}
+            self.assert_kept(used, is_kept, uid)
+
     def test_an_annotation_on_one_pod_of_a_workload_counts(self):
         for owner, labels in ("StatefulSet", {}), ("Job", {}), ("ReplicaSet", {"pod-template-hash": "1"}):
             self.sandbox.reset({})
