@@ -278,8 +278,13 @@ static bool is_labelled(struct observer *o, struct owners *owners, const struct 
 {
     const char *said = hf_workload_cluster_id(c->item);
     const char *type = hf_json_text(c->pod.labels, "type");
+    char namespace_[HF_KUBE_NAMESPACE_MAX + 1];
 
     owners_take_configured(o, owners, c, said);
+    /* The CLI names a cluster as NAMESPACE/ID. */
+    snprintf(namespace_, sizeof namespace_, "%.*s", (int)strcspn(said, "/"), said);
+    if (!o->any_namespace && strchr(said, '/') != NULL)
+        owners_take_id(o, owners, namespace_, strchr(said, '/') + 1);
     return said[0] != '\0' || strcmp(type, "flink-native-kubernetes") == 0 ||
            strcmp(type, "flink-standalone-kubernetes") == 0;
 }

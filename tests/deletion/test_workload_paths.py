@@ -269,8 +269,9 @@ class WorkloadPaths(WithRenamedPaths):
 
     def test_an_annotation_names_the_cluster_in_the_configured_namespace(self):
         self.start("kubernetes", self.cp2)
-        self.workload(["standalone-job", "-Dkubernetes.namespace=default"])["metadata"].update(namespace="empty", annotations={"holdfast.io/cluster-id": "blue"})
-        self.assertEqual(self.clean_orphan().code, 5, self.explain(""))
+        for namespace, name in ("default", "blue"), ("empty", "default/blue"):
+            self.workload(["standalone-job", "-Dkubernetes.namespace=" + namespace])["metadata"].update(namespace="empty", annotations={"holdfast.io/cluster-id": name})
+            self.assertIn("(suspended)", self.clean_orphan().output)
 
     def test_a_cluster_id_from_a_secret_overrides_that_of_the_configuration_file(self):
         self.start("kubernetes", self.cp2)
