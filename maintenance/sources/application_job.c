@@ -44,7 +44,7 @@ bool hf_application_namespace(struct hf_flink_settings *settings, const struct h
 
     if (out[0] == '\0' && !is_complete &&
         (service[0] == '\0' || strcmp(service, "kubernetes") == 0))
-        hf_text_copy(out, size, "$");
+        hf_text_copy(out, size, HF_FLINK_VALUE_UNREAD);
     else if (strcmp(service, "kubernetes") == 0)
         hf_text_copy(out, size, "default");
     return ok;

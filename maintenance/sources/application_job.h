@@ -13,7 +13,7 @@ bool hf_application_job(struct hf_flink_settings *settings, const struct hf_flin
                         const char *argument, char out[HF_APPLICATION_JOB_SIZE]);
 
 /* Flink's Kubernetes HA uses the namespace "default" unless an option names another, wherever the pod runs. Writes "" if
- * neither applies, and a text with "$" if it is unknown. False: no memory. */
+ * neither applies, and as hf_flink_settings_value does if it is unknown. False: no memory. */
 HF_MUST_USE bool hf_application_namespace(struct hf_flink_settings *settings,
                                           const struct hf_flink_pod *pod, char *out, size_t size);
 

@@ -13,6 +13,7 @@
  * unknown, not left over. */
 #include "maintenance/sources/flink_kubernetes.h"
 #include "maintenance/sources/application_job.h"
+#include "maintenance/sources/flink_kubernetes_maps.h"
 #include "maintenance/sources/flink_kubernetes_settings.h"
 #include "maintenance/sources/flink_operator.h"
 #include "maintenance/sources/pod_roles.h"
@@ -232,12 +233,12 @@ static struct hf_ev_workload workload_row(enum hf_ev_workload_kind kind, const j
     };
 }
 
-/* Remembers a workload at rest that may own any cluster of a namespace, with what could not be
+/* Remembers a workload at rest that may own this cluster, or with `id` "" any cluster of the namespace, with what could not be
  * read. */
 static void owners_doubt(struct observer *o, struct owners *owners, const struct candidate *c,
-                         const char *namespace_, const char *unread)
+                         const char *namespace_, const char *id, const char *unread)
 {
-    const struct hf_ev_cluster place = {.namespace_ = o->any_namespace ? "" : namespace_, .id = ""};
+    const struct hf_ev_cluster place = {.namespace_ = o->any_namespace ? "" : namespace_, .id = id};
     struct hf_evidence *there = hf_observation_get(&o->doubts, &place);
     struct hf_ev_workload row = workload_row(c->kind, c->meta);
 
@@ -253,7 +254,37 @@ static bool sees_other_namespaces(const struct observer *o)
     return !o->any_namespace && (o->namespace_ == NULL || o->is_second_pass);
 }
 
-/* Adds the cluster with this ID in the pod's namespace, and in the one that its settings name. An unknown one can be any. */
+static enum hf_status note_ha_map(void *is_found, json_t *item)
+{
+    struct hf_flink_map_name name;
+
+    *(bool *)is_found |=
+        hf_flink_map_name(hf_json_text(json_object_get(item, "metadata"), "name"), &name);
+    return HF_OK;
+}
+
+/* Whether the namespace has HA ConfigMaps with this cluster ID. False also if that cannot be read. */
+static bool has_cluster(const struct observer *o, const char *namespace_, const char *id)
+{
+    char path[HF_KUBE_MAP_PATH_SIZE];
+    char selector[PATH_SIZE];
+    bool is_found = hf_observation_find(o->out, namespace_, id) != NULL;
+    struct hf_kube_list list = {.path = path,
+                                .selector = selector,
+                                .metadata_only = true,
+                                .may_be_partial = true,
+                                .visit = note_ha_map,
+                                .arg = &is_found};
+
+    snprintf(selector, sizeof selector, "type=flink-native-kubernetes,app=%s", id);
+    if (!is_found && o->is_second_pass && hf_kube_is_name(id) &&
+        hf_kube_map_path(namespace_, NULL, path))
+        (void)!hf_kube_list(o->client, &list, &(struct hf_error){0});
+    return is_found;
+}
+
+/* Adds the cluster with this ID in the pod's namespace, and in the one that its settings name. One from an unknown variable
+ * can be any. So can one in unread settings, unless the pod's namespace has that cluster, as namespaces often share IDs. */
 static void owners_take_configured(struct observer *o, struct owners *owners,
                                    const struct candidate *c, const char *id)
 {
@@ -268,8 +299,16 @@ static void owners_take_configured(struct observer *o, struct owners *owners,
     else if (hf_kube_is_namespace(configured) && strcmp(configured, c->pod.namespace_) != 0)
         owners_take_id(o, owners, configured, id);
     for (size_t i = 0; c->rests && strchr(configured, '$') != NULL && i < o->out->count; i++) {
-        if (strcmp(o->out->clusters[i]->cluster.id, id) == 0)
+        const struct hf_ev_cluster *cluster = &o->out->clusters[i]->cluster;
+        if (strcmp(cluster->id, id) != 0 || strcmp(cluster->namespace_, c->pod.namespace_) == 0)
+            continue;
+        if (strcmp(configured, HF_FLINK_VALUE_UNREAD) != 0)
             owners_take(owners, o->out->clusters[i]);
+        else if (has_cluster(o, c->pod.namespace_, id))
+            return;
+        else
+            owners_doubt(o, owners, c, cluster->namespace_, id,
+                         "its kubernetes.namespace may be in settings that are not read");
     }
 }
 
@@ -319,12 +358,12 @@ static void owners_by_settings(struct observer *o, struct owners *owners, const 
         ids.unread[0] == '\0' || !(ids.has_unknown || (owners->count == 0 && !ids.is_known)))
         return;
     if (!o->is_second_pass)
-        owners_doubt(o, owners, c, c->pod.namespace_, ids.unread);
+        owners_doubt(o, owners, c, c->pod.namespace_, "", ids.unread);
     if (sees_other_namespaces(o) &&
         !hf_application_namespace(&o->settings, &c->pod, configured, sizeof configured))
         owners->status = HF_NO_MEMORY;
     else if (hf_kube_is_namespace(configured) && strcmp(configured, c->pod.namespace_) != 0)
-        owners_doubt(o, owners, c, configured, ids.unread);
+        owners_doubt(o, owners, c, configured, "", ids.unread);
 }
 
 /* Adds the doubts of its namespace to each cluster without an owner. Runs after all lists, as a
@@ -335,10 +374,13 @@ static void tell_doubts(struct observer *o)
         struct hf_evidence *evidence = o->out->clusters[i];
         if (evidence->count_workload > 0 || evidence->count_resource > 0)
             continue;
-        const struct hf_evidence *there = hf_observation_find(
-            &o->doubts, o->any_namespace ? "" : evidence->cluster.namespace_, "");
-        for (size_t row = 0; there != NULL && row < there->count_workload; row++)
-            (void)hf_evidence_add_workload(evidence, &there->rows_workload[row]);
+        const char *const ids[] = {"", evidence->cluster.id};
+        for (size_t k = 0; k < HF_COUNT_OF(ids); k++) {
+            const struct hf_evidence *there = hf_observation_find(
+                &o->doubts, o->any_namespace ? "" : evidence->cluster.namespace_, ids[k]);
+            for (size_t row = 0; there != NULL && row < there->count_workload; row++)
+                (void)hf_evidence_add_workload(evidence, &there->rows_workload[row]);
+        }
     }
 }
 

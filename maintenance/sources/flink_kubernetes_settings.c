@@ -629,7 +629,7 @@ bool hf_flink_settings_value(struct hf_flink_settings *settings, const struct hf
     if (out_is_complete != NULL)
         *out_is_complete = option.is_complete;
     hf_text_copy(out, size,
-                 option.is_default ? "$"
+                 option.is_default ? HF_FLINK_VALUE_UNREAD
                  : option.is_set   ? hf_text_or(option.value, "$")
                                    : "");
     json_object_foreach(option.is_set ? NULL : files, name, text)

@@ -72,6 +72,8 @@ struct hf_flink_pod_option {
 HF_MUST_USE bool hf_flink_settings_option(struct hf_flink_settings *settings,
                                           const struct hf_flink_pod *pod,
                                           struct hf_flink_pod_option *option);
+/* The value of an option that settings which were not read may set. */
+#define HF_FLINK_VALUE_UNREAD "$?"
 /* Writes the value of one of Flink's options, also from its configuration files. "": it is not set. An unknown value contains "$".
  * `out_is_complete` may be NULL. False: no memory. */
 HF_MUST_USE bool hf_flink_settings_value(struct hf_flink_settings *settings,

@@ -199,7 +199,7 @@ class Mirrors(MirrorScenario):
         for cluster in ("blue", "green"):
             self.complete(1, job=f"{self.cp1}/{cluster}/{FIXED_ID}")
         self.prepare(*self.line())
-        self.check(len(self.points()) == 2, "one job has no restore point")
+        self.check(len({os.path.dirname(point) for point in self.points()}) == 2, "one job has no restore points of its own")
 
     def test_jobs_that_share_a_directory_are_not_reported_as_mirrored(self):
         for store, cluster, job, number, code in ((self.zookeeper, "green", JOB_A, 2, 8), (self.kubernetes, "blue", JOB_B, 2, 8), (self.zookeeper, "green", JOB_A, 4, 0)):
