@@ -61,11 +61,13 @@ static enum hf_status late_parts_check(const struct hf_config *config, bool with
     return status == HF_OK ? hf_mirrorer_check(config, err) : status;
 }
 
-enum hf_status hf_settings_check(const struct hf_config *config, struct hf_error *err)
+enum hf_status hf_settings_check(const struct hf_config *config, const char **out_warning,
+                                 struct hf_error *err)
 {
     struct hf_security *security = NULL;
     uv_loop_t loop;
 
+    *out_warning = NULL;
     enum hf_status status = late_parts_check(config, !is_for_a_pod(config), err);
     if (status == HF_OK)
         status = hf_trial_store_settings(config, err);
@@ -75,6 +77,8 @@ enum hf_status hf_settings_check(const struct hf_config *config, struct hf_error
         return status;
     uv_loop_init(&loop);
     status = hf_security_new(&security, &loop, config, err);
+    if (status == HF_OK && hf_access_lacks_folders(hf_security_access(security)))
+        *out_warning = HF_SECURITY_NO_FOLDERS;
     hf_security_close(security);
     uv_run(&loop, UV_RUN_DEFAULT);
     uv_loop_close(&loop);

@@ -20,6 +20,7 @@
 #include "daemon/daemon_parts.h"
 #include "daemon/limits.h"
 #include "daemon/systemd.h"
+#include "daemon/tasks/directory_owners.h"
 #include "loop/clock.h"
 #include "rpc/routes/table.h"
 
@@ -316,6 +317,7 @@ static void daemon_free(struct hf_daemon *d)
     hf_purger_free(d->purger);
     hf_store_start_release(&d->store);
     hf_security_free(d->security);
+    hf_directory_owners_free(d->service.owners);
     hf_alert_sources_free(d->alert_sources);
     hf_free(d);
 }

@@ -208,8 +208,9 @@ int main(int argc, char **argv)
         return 0;
     }
     if (wish.check) {
+        const char *warning;
         hf_log_set_level(HF_LOG_ERROR);
-        if (hf_settings_check(&config, &err) != HF_OK)
+        if (hf_settings_check(&config, &warning, &err) != HF_OK)
             return print_error(&err);
         puts(
             "The settings are valid. Run `holdfast doctor --config FILE` to test the metadata "
@@ -217,6 +218,10 @@ int main(int argc, char **argv)
         hf_config_implied(&config, implied, sizeof implied);
         if (implied[0] != '\0')
             printf("Because door.listen is set, these settings are implied: %s.\n", implied);
+        /* `holdfast doctor` reads this line. */
+        if (warning != NULL)
+            fprintf(stderr, "Warning: %s. Add `folder` rules (docs/operations/security.md).\n",
+                    warning);
         return 0;
     }
     hf_limits_derive(&config, hf_machine_get());

@@ -100,6 +100,10 @@ static enum hf_status access_read(struct hf_security *security, struct hf_error 
     security->access = access;
     hf_log_info("access.loaded", "file=%s rules=%zu",
                 hf_log_quote(security->config->access_file).text, hf_access_count(access));
+    if (hf_access_lacks_folders(access))
+        hf_log_warn("access.no_folder_rules", "file=%s risk=%s",
+                    hf_log_quote(security->config->access_file).text,
+                    hf_log_quote(HF_SECURITY_NO_FOLDERS).text);
     return HF_OK;
 }
 

@@ -14,6 +14,12 @@
 
 struct hf_security;
 
+/* The warning for hf_access_lacks_folders. */
+#define HF_SECURITY_NO_FOLDERS                                                                    \
+    "the access file has several teams and no `folder` rule, so a team can have the daemon copy " \
+    "or "                                                                                         \
+    "delete another team's files outside the directories of known jobs"
+
 /* HF_INVALID: a file is missing or wrong, or the port can be reached from other machines
  * without TLS or access rules and security.allow-unprotected is not set. HF_NO_MEMORY. config
  * is borrowed until the security is freed. */

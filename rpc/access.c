@@ -38,6 +38,7 @@ struct hf_access {
     size_t count;
     bool has_service_accounts;
     bool has_teams;
+    bool has_several_writers;
     struct rule *rules;
     struct hf_prefix_index by_proof[PROOF_COUNT];
     struct hf_folders folders;
@@ -220,6 +221,11 @@ bool hf_access_has_service_accounts(const struct hf_access *access)
 bool hf_access_has_teams(const struct hf_access *access)
 {
     return access != NULL && access->has_teams;
+}
+
+bool hf_access_lacks_folders(const struct hf_access *access)
+{
+    return access != NULL && access->has_several_writers && access->folders.count == 0;
 }
 
 bool hf_access_folders_of(const struct hf_access *access, const char *ns, const char *cluster,
@@ -422,6 +428,28 @@ static const char *line_read(struct hf_access *access, char *line)
     return NULL;
 }
 
+/* An admin of all clusters is no team. */
+static bool has_several_writers(const struct hf_access *access)
+{
+    const char *first = NULL;
+
+    for (size_t i = 0; i < access->count; i++) {
+        const struct hf_identity *who = &access->rules[i].identity;
+        if (who->role == HF_ROLE_READ_ONLY ||
+            (who->role == HF_ROLE_ADMIN && strcmp(who->clusters, "*") == 0))
+            continue;
+        first = first != NULL ? first : who->clusters;
+        if (strcmp(first, who->clusters) != 0)
+            return true;
+        /* {namespace} stands for another team in each rule, and in each namespace of a wildcard. */
+        const char *account = access->rules[i].text;
+        if (strstr(who->clusters, "{namespace}") != NULL &&
+            (first != who->clusters || memchr(account, '*', strcspn(account, "/")) != NULL))
+            return true;
+    }
+    return false;
+}
+
 /* One wrong line refuses the whole file: with a rule left out, a caller could match a later one
  * with other rights. */
 static enum hf_status text_read(struct hf_access *access, char *text, const char *setting,
@@ -488,6 +516,7 @@ enum hf_status hf_access_load(struct hf_access **out_access, const char *path,
     for (int i = 0; i < PROOF_COUNT; i++)
         hf_prefix_index_sort(&access->by_proof[i]);
     hf_prefix_index_sort(&access->folders.by_cluster);
+    access->has_several_writers = has_several_writers(access);
     *out_access = access;
     return HF_OK;
 }

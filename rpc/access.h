@@ -85,6 +85,8 @@ bool hf_access_by_service_account(const struct hf_access *access, const char *ns
 bool hf_access_has_service_accounts(const struct hf_access *access);
 /* Whether a rule covers only some clusters. Accepts NULL. */
 bool hf_access_has_teams(const struct hf_access *access);
+/* Whether several teams can write, and no `folder` rule separates their directories. Accepts NULL. */
+bool hf_access_lacks_folders(const struct hf_access *access);
 
 /* Whether the `folder` lines of the file let a cluster keep its state there: rpc/folders.h. */
 bool hf_access_allows_folder(const struct hf_access *access, const char *ns, const char *cluster,

@@ -41,6 +41,16 @@ static bool pattern_is_below(const char *pattern, size_t size, const char *path)
     return size > length + 1 && memcmp(pattern, path, length) == 0 && pattern[length] == '/';
 }
 
+bool hf_clusters_fit_namespace(const char *patterns, const char *ns)
+{
+    for (const char *at = patterns; *at != '\0'; at += *at == ',') {
+        if (hf_pattern_fits(at, strcspn(at, "/,"), ns))
+            return true;
+        at += strcspn(at, ",");
+    }
+    return false;
+}
+
 bool hf_clusters_are_below(const char *patterns, const char *ns, const char *path)
 {
     return any_pattern(patterns, ns, path, pattern_is_below);

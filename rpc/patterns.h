@@ -10,6 +10,8 @@ bool hf_pattern_fits(const char *pattern, size_t size, const char *text);
 /* Whether a cluster fits "*", or one of several patterns "ns/cluster" between commas. Either
  * part may end in '*'. */
 bool hf_clusters_fit(const char *patterns, const char *ns, const char *cluster);
+/* Whether any cluster of the namespace can fit. */
+bool hf_clusters_fit_namespace(const char *patterns, const char *ns);
 /* Whether a pattern names clusters below `path`, as "default/team/orders" does for "team". */
 bool hf_clusters_are_below(const char *patterns, const char *ns, const char *path);
 /* hf_clusters_fit for a cluster's path in the store, such as "/clusters/default/orders". */

@@ -269,6 +269,8 @@ struct hf_service {
     /* The access file as it was read last; a reload replaces the pointer, so do not keep it
      * across a callback. NULL: there is none, and every caller has all rights. */
     const struct hf_access *access;
+    /* The cache of daemon/tasks/directory_owners.h, or NULL. */
+    struct hf_directory_owners *owners;
     /* For a daemon that only its own machine can reach: the "host:port" of `advertise`, or "",
      * which browsers may call it by besides localhost. NULL: others can reach it, under names
      * that are not known here. See rpc/cross_site.h. */

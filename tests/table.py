@@ -250,7 +250,7 @@ SUITES = [
           pytest("tests/security/test_authz.py"), "",
           "every route x every role does what docs/operations/security.md says; lists, files that change, secrets, ports that others reach"),
     Suite("authz", "two teams", "quick", "release", "junit", 300,
-          pytest("tests/security/test_teams.py"), "",
+          pytest("tests/security/test_teams.py", "tests/security/test_directory_owners.py"), "",
           "what JobManagers of one team may send changes and shows nothing of another team's, by whatever name they call it"),
     Suite("authz", "every route", "quick", "release", "junit", 300,
           pytest("tests/security/test_every_route.py"), "",

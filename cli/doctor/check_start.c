@@ -8,6 +8,8 @@
 #include <errno.h>
 #include <string.h>
 
+#define WARNING "Warning: "
+
 enum { CHECK_MS = 2 * 60 * 1000, OUTPUT_BYTES_MAX = 1024 * 1024 };
 
 static void done_cb(struct hf_program *program)
@@ -47,7 +49,10 @@ void hf_doctor_start(struct hf_doctor *d)
     if (!hf_doctor_wants(d, "config.start"))
         return;
     int code = check_run(d->config_path, said, sizeof said);
-    if (code == 0)
+    if (code == 0 && strncmp(said, WARNING, strlen(WARNING)) == 0)
+        hf_doctor_warn(d, "config.start", "correct the cause in the message", "%s",
+                       said + strlen(WARNING));
+    else if (code == 0)
         hf_doctor_ok(d, "config.start", "holdfastd accepts the settings");
     else if (code < 0)
         hf_doctor_skip(d, "config.start", "holdfastd was not found in PATH or could not be run");

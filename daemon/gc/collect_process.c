@@ -12,6 +12,21 @@
 /* The kind has one slot. */
 static struct hf_collect_shared shared;
 static struct hf_collect_tasks marked = STAILQ_HEAD_INITIALIZER(marked);
+/* hf_confinement.owners of all tasks. It arrives with the first task of each pass. */
+static struct hf_bytes owners;
+
+static bool owners_take(struct hf_bytes taken)
+{
+    taken.data = hf_memdup(taken.data, taken.size);
+    if (taken.data == NULL)
+        return false;
+    hf_free((void *)(uintptr_t)owners.data);
+    owners = taken;
+    struct hf_collect_task *task;
+    STAILQ_FOREACH(task, &marked, next)
+        task->confinement.owners = owners;
+    return true;
+}
 
 static void task_read(struct hf_wire *request, struct hf_collect_pass *pass)
 {
@@ -29,8 +44,9 @@ static void task_read(struct hf_wire *request, struct hf_collect_pass *pass)
     task->confinement = hf_cluster_rules_read(request);
     struct hf_bytes *directories = &task->confinement.directories;
     directories->data = hf_memdup(directories->data, directories->size);
-    if (directories->data == NULL)
+    if (directories->data == NULL || (pass->count == 1 && !owners_take(task->confinement.owners)))
         hf_wire_fail(request);
+    task->confinement.owners = owners;
 }
 
 static void pass_run(const struct hf_collect_request *head, struct hf_wire *request,
@@ -112,6 +128,8 @@ static void collect_release(struct hf_slot *slot)
     hf_root_index_free(shared.roots);
     hf_stored_roots_free(shared.stored);
     hf_reference_cache_free(shared.cache);
+    hf_free((void *)(uintptr_t)owners.data);
+    owners = (struct hf_bytes){0};
 }
 
 const struct hf_task_kind hf_collect_kind = {.name = "gc",

@@ -443,7 +443,8 @@ static void task_fill(struct hf_collector *c, struct hf_collect_task *task)
         task->status = hf_error_set(&task->err, HF_UNAVAILABLE,
                                     "cannot create a temporary directory; check gc.state-dir");
     hf_collect_task_wire(&c->request, task);
-    hf_cluster_rules_write(&c->request, c->service->access, task->cluster);
+    hf_cluster_rules_write(&c->request, c->service, task->cluster,
+                           task == STAILQ_FIRST(&c->pass.tasks));
 }
 
 static void pass_give_up(struct hf_collector *c)

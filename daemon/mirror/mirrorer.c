@@ -272,7 +272,7 @@ static void copy_start(struct hf_run *run)
     job->news_at = 0;
     HF_WIRE(&request, order);
     hf_mirror_progress_wire(&request, &job->progress);
-    hf_cluster_rules_write(&request, m->service->access, order.cluster);
+    hf_cluster_rules_write(&request, m->service, order.cluster, true);
     hf_run_send(run, &request, order.held_id);
 }
 

@@ -243,7 +243,7 @@ static void attempt_done(struct hf_run *run, struct hf_wire *reply, const struct
 static void order_send(struct hf_run *run, struct hf_bytes graph)
 {
     const struct hf_recorder *r = run->owner;
-    const struct hf_service *service = r->table.service;
+    struct hf_service *service = r->table.service;
     const struct attempt *attempt = &r->attempts[run->slot];
     const struct recorded_job *job = job_of(run);
     char store_id[2 * sizeof service->store_id->bytes + 1];
@@ -272,7 +272,7 @@ static void order_send(struct hf_run *run, struct hf_bytes graph)
                      hf_text_or(job->fallbacks[i], ""));
     hf_stored_gaps_read(state_of(r), &order.gaps);
     hf_record_order_wire(&request, &order);
-    hf_named_cluster_rules_write(&request, service->access, ns, name);
+    hf_named_cluster_rules_write(&request, service, ns, name);
     hf_run_send(run, &request, 0);
 }
 

@@ -338,15 +338,18 @@ static void search_run(struct hf_slot *slot, struct hf_wire *request, struct hf_
     hf_auto_free struct search *s = hf_calloc(1, sizeof *s);
     hf_auto_free struct hf_config *target = NULL;
     json_auto_t *answer = NULL;
+    struct hf_bytes owners = {0};
     struct hf_error err = {0};
 
     if (s == NULL)
         return;
     HF_WIRE(request, s->order);
+    hf_wire_bytes(request, &owners);
     if (!hf_wire_is_good(request))
         return;
     if (hf_config_mirror_target(slot->config, &target, &err) == HF_OK) {
         search_init(s, slot, target);
+        s->confinement.owners = owners;
         hf_confinement_set(&s->confinement);
         err.status = find(s, &answer, &err);
         hf_confinement_set(NULL);

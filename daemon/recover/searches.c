@@ -4,6 +4,7 @@
 #include "base/text.h"
 #include "daemon/recover/search_task.h"
 #include "daemon/tasks/cluster_rules.h"
+#include "daemon/tasks/directory_owners.h"
 #include "loop/clock.h"
 #include "store/catalog.h"
 
@@ -69,8 +70,7 @@ static void rules_answer(const struct hf_searches *searches, const struct search
     snprintf(ns, sizeof ns, "%.*s", (int)size, cluster);
     if (cluster[size] == '/' &&
         hf_clusters_fit(search->query->who.clusters, ns, cluster + size + 1))
-        hf_named_cluster_rules_write(&question->reply, searches->service->access, ns,
-                                     cluster + size + 1);
+        hf_named_cluster_rules_write(&question->reply, searches->service, ns, cluster + size + 1);
     hf_question_reply(question);
 }
 
@@ -108,7 +108,9 @@ static void search_end(struct search *search, json_t *answer, const struct hf_er
 static void search_start(struct hf_run *run)
 {
     const struct hf_recover_query *query = HF_CONTAINER_OF(run->task, struct search, task)->query;
-    const struct hf_access *access = ((const struct hf_searches *)run->owner)->service->access;
+    struct hf_service *service = ((const struct hf_searches *)run->owner)->service;
+    const struct hf_access *access = service->access;
+    hf_auto_buf struct hf_buf owners = HF_BUF(HF_WIRE_MAX);
     hf_auto_buf struct hf_buf ignored = HF_BUF(0);
     struct hf_search_order order = {
         .request = query->request,
@@ -117,6 +119,9 @@ static void search_start(struct hf_run *run)
 
     memcpy(order.clusters, query->who.clusters, sizeof order.clusters);
     HF_WIRE(&request, order);
+    if (!hf_directory_owners_append(service, order.clusters, &owners))
+        hf_wire_fail(&request);
+    hf_wire_bytes(&request, &(struct hf_bytes){owners.data, owners.size});
     hf_run_send(run, &request, 0);
 }
 

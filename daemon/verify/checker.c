@@ -217,7 +217,7 @@ static void order_send(struct hf_attempt *check, struct hf_stored_job *source)
     job->has_new_stores = false;
     check->after_newest = hf_stored_job_after_newest(source);
     hf_check_order_wire(&request, &order);
-    hf_cluster_rules_write(&request, c->service->access, job->entry.listed.cluster);
+    hf_cluster_rules_write(&request, c->service, job->entry.listed.cluster, true);
     hf_blob_req_release(&check->graph);
     hf_run_send(check->run, &request, 0);
 }

@@ -108,6 +108,53 @@ static bool is_protected(const char *uri)
     return false;
 }
 
+uint64_t hf_confinement_hash(const char *directory, const char *child)
+{
+    char key[HF_GC_FILES_PATH_MAX];
+
+    key_of(directory, key);
+    const uint64_t hash = hf_text_hash(HF_TEXT_HASH, key, strlen(key));
+    return child != NULL ? hf_text_hash(hf_text_hash(hash, "/", 1), child, strlen(child)) : hash;
+}
+
+/* The array is borrowed from a message, so it may be unaligned. */
+static struct hf_directory_owner owner_at(const void *entry)
+{
+    struct hf_directory_owner owner;
+
+    memcpy(&owner, entry, sizeof owner);
+    return owner;
+}
+
+static int by_directory(const void *wanted, const void *entry)
+{
+    const uint64_t hash = *(const uint64_t *)wanted;
+    const uint64_t other = owner_at(entry).directory;
+
+    return (hash > other) - (hash < other);
+}
+
+static bool is_foreign(const char *uri)
+{
+    const size_t size = sizeof(struct hf_directory_owner);
+    char key[HF_GC_FILES_PATH_MAX];
+    uint64_t hash = HF_TEXT_HASH;
+
+    if (current == NULL || current->owners.size == 0)
+        return false;
+    key_of(uri, key);
+    for (const char *at = key; *at != '\0'; at++) {
+        hash = hf_text_hash(hash, at, 1);
+        if (at[0] != '-' && at[1] != '/' && at[1] != '\0')
+            continue;
+        const void *entry =
+            bsearch(&hash, current->owners.data, current->owners.size / size, size, by_directory);
+        if (entry != NULL && owner_at(entry).team != current->team)
+            return true;
+    }
+    return false;
+}
+
 /* is_real: the URI is a path without links, but the directory of a rule may be behind one. */
 static bool is_in_rules(const char *uri, bool is_real)
 {
@@ -143,6 +190,11 @@ static enum hf_status judge(const char *uri, const char *target, bool is_real, s
                             "%.300s %s the daemon's own files or metadata store, which the daemon "
                             "does not access for a cluster",
                             uri, uri == target ? "belongs to" : "leads to");
+    if (is_foreign(target))
+        return hf_error_set(err, HF_INVALID,
+                            "%.250s %s a directory that another team uses; give the job its own "
+                            "directory, or add `folder` rules to the daemon's access file",
+                            uri, uri == target ? "is in" : "leads to");
     if (is_in_rules(target, is_real))
         return HF_OK;
     return hf_error_set(err, HF_INVALID,
@@ -181,7 +233,7 @@ enum hf_status hf_confinement_check_link(const char *path, const char *real, str
                             "%.300s leads through a symbolic link, which the daemon does not "
                             "follow in this directory",
                             path);
-    return is_in_rules(path, true) ? judge(path, real, true, err) : HF_OK;
+    return is_in_rules(path, true) && !is_foreign(path) ? judge(path, real, true, err) : HF_OK;
 }
 
 enum hf_status hf_confinement_check_open(const char *path, int directory, const char *name,

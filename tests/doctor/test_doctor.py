@@ -68,7 +68,9 @@ class Settings(DoctorTest):
         access = self.work / "access"
         config = self.config(security_access__file=str(access))
         path = {"PATH": f"{BUILD / 'daemon'}:{os.environ['PATH']}"}
-        for text, state in (("ops admin * token " + "t" * 32, "OK"), ("ops admn * token " + "t" * 32, "FAIL")):
+        one = f"a jobmanager a/* token {'a' * 32}\nops admin * token {'t' * 32}\nb read-only b/* token {'r' * 32}\n"
+        two = one + f"b jobmanager b/* token {'b' * 32}\n"
+        for text, state in (("ops admin * token " + "t" * 32, "OK"), (one, "OK"), (two, "WARN"), (two + "folder * /data/{namespace}", "OK"), ("ops admn * token " + "t" * 32, "FAIL")):
             access.write_text(text + "\n", "utf-8")
             found = self.doctor("--only", "config", "--config", config, env=path)
             self.assertEqual(found.states("config.start"), {state}, found.checks)

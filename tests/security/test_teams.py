@@ -1,5 +1,6 @@
 """Two teams on one daemon: what JobManagers of one may send changes and shows nothing of the other's."""
 import copy
+import itertools
 import json
 import os
 import time
@@ -20,6 +21,8 @@ PROPERTIES = {"type": "CHECKPOINT", "discard_on": ["subsumed"]}
 TOKENS = {who: f"{who}-token-{os.urandom(12).hex()}" for who in ("ours", "theirs", "admin")}
 RULES = "".join(f"{who} {role} {clusters} token {TOKENS[who]}\n" for who, role, clusters in
                 (("ours", "jobmanager", "a/*"), ("theirs", "jobmanager", "b/*"), ("admin", "admin", "*")))
+#: Lets the teams share directories, so that only the roots protect their files.
+SHARED = "folder * /\nfolder * hdfs://namenode:8020/\n"
 
 
 class Teams(Base):
@@ -60,10 +63,11 @@ class Checkpoints(Teams):
     def test_those_of_others_are_not_deleted_by_whatever_name(self):
         link = Path(self.scratch.name) / "link"
         link.symlink_to(self.dir)
-        for pointer in (f"file:{self.job}/chk-17", f"file://{self.job}/chk-17/", f"{self.dir}//{JOB}/chk-17", f"file:{link}/{JOB}/chk-17",
-                        f"hdfs://namenode:8020{self.job}/chk-17"):
-            with self.subTest(pointer):
-                self.begin()
+        pointers = (f"file:{self.job}/chk-17", f"file://{self.job}/chk-17/", f"{self.dir}//{JOB}/chk-17", f"file:{link}/{JOB}/chk-17",
+                    f"hdfs://namenode:8020{self.job}/chk-17")
+        for pointer, rules in itertools.product(pointers, ("", SHARED)):
+            with self.subTest(pointer=pointer, rules=rules):
+                self.begin(rules)
                 state, kept = self.file("chk-17"), self.checkpoint(17, shared=[self.file("shared")])
                 before = self.tree()
                 theirs, ours = self.job_manager("theirs", "b"), self.job_manager("ours", "a")
@@ -76,7 +80,7 @@ class Checkpoints(Teams):
                 self.daemon.remove()
 
     def test_only_the_log_names_the_cluster_that_retains_them_as_well(self):
-        self.begin()
+        self.begin(SHARED)
         self.checkpoint(17)
         theirs, ours = self.job_manager("theirs", "b"), self.job_manager("ours", "a")
         for jm in (theirs, ours):
@@ -89,7 +93,7 @@ class Checkpoints(Teams):
         self.assertIn('shared_with="b/orders"', self.daemon.log_text())
 
     def test_a_folder_that_two_clusters_share_is_not_swept(self):
-        self.begin(gc_policy="clean", gc_interval="100ms", gc_min__age="0s")
+        self.begin(SHARED, gc_policy="clean", gc_interval="100ms", gc_min__age="0s")
         self.file("shared")
         self.checkpoint(17)
         before = self.tree()
