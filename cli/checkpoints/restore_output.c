@@ -172,11 +172,13 @@ static void print_points(FILE *out, const json_t *entry)
     {
         char time[32];
         const char *job = hf_json_text(point, "job");
-        hf_cli_print(out, "point     %s  checkpoint %lld%s%s, %s: %s\n",
-                     hf_date_text((uint64_t)hf_json_int(point, "completed_ms"), HF_DATE_RFC3339,
-                                  time, sizeof time),
-                     (long long)hf_json_int(point, "id"), job[0] != '\0' ? " of job " : "", job,
-                     hf_json_text(point, "state"), hf_json_text(point, "path"));
+        hf_cli_print(
+            out, "point     %s  checkpoint %lld%s%s%s, %s: %s\n",
+            hf_date_text((uint64_t)hf_json_int(point, "completed_ms"), HF_DATE_RFC3339, time,
+                         sizeof time),
+            (long long)hf_json_int(point, "id"), job[0] != '\0' ? " of job " : "", job,
+            json_is_true(json_object_get(point, "earlier_run")) ? " of an earlier run" : "",
+            hf_json_text(point, "state"), hf_json_text(point, "path"));
     }
 }
 

@@ -174,6 +174,8 @@ static const json_t *list_points(const struct hf_inventory *inventory,
         json_object_set_new(each, "state", json_string(state_name(point)));
         if (job[0] != '\0' && strcmp(job, hf_json_text(names, "id")) != 0)
             json_object_set_new(each, "job", json_string(job));
+        if (hf_mirror_is_last_of_run(s, point))
+            json_object_set_new(each, "earlier_run", json_true());
         json_array_append(points, each);
     }
     return names;

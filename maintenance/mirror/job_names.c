@@ -9,7 +9,8 @@
 #include <stdio.h>
 #include <string.h>
 
-enum { RESTARTS_MAX = 5 };
+/* A record can have only 256 values outside its files. */
+enum { RESTARTS_LISTED = 32 };
 
 /* The newest restore point if the checkpoint's ID or its operators do not continue it, or NULL. */
 static const struct hf_mirror_point *point_before_restart(const struct hf_mirror_series *s,
@@ -126,7 +127,7 @@ static void mark_job(const struct hf_mirror_series *s, const struct hf_mirror_jo
         json_object_set_new(names, "follows", json_string(before->name));
 }
 
-/* Keeps the list sorted, and drops its oldest entry if it is full. */
+/* Keeps the list sorted. */
 static void add_restart(json_t *restarts, const char *point)
 {
     size_t at = 0;
@@ -136,12 +137,11 @@ static void add_restart(json_t *restarts, const char *point)
         at++;
     if (strcmp(hf_text_or(json_string_value(json_array_get(restarts, at)), ""), point) != 0)
         json_array_insert_new(restarts, at, json_string(point));
-    if (json_array_size(restarts) > RESTARTS_MAX)
-        json_array_remove(restarts, 0);
 }
 
 /* A job may have started without its state, or from an older one. The first checkpoints of the new run can count as older
- * than the last one of the earlier run, so the marks of all restore points are merged. */
+ * than the last one of the earlier run, so the marks of all restore points are merged. Those that do not fit into the
+ * list become a bound, up to which nothing expires. */
 static void mark_restarts(const struct hf_mirror_series *s, uint64_t id, const char *digest,
                           json_t *names)
 {
@@ -156,6 +156,9 @@ static void mark_restarts(const struct hf_mirror_series *s, uint64_t id, const c
         strcmp(digest, hf_json_text(newest->record, "sha256")) != 0 &&
         !HF_MUTANT(mirror_forgets_earlier_run))
         add_restart(restarts, newest->name);
+    json_object_del(names, "restarts_until");
+    for (; json_array_size(restarts) > RESTARTS_LISTED; json_array_remove(restarts, 0))
+        json_object_set(names, "restarts_until", json_array_get(restarts, 0));
     json_object_del(names, "restarts");
     if (json_array_size(restarts) > 0)
         json_object_set(names, "restarts", restarts);

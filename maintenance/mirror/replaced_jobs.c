@@ -71,10 +71,13 @@ static bool is_last_of_application(const struct hf_mirror_point *point,
 
 static bool has_restart(const struct hf_mirror_point *marker, const struct hf_mirror_point *point)
 {
+    const json_t *names = json_object_get(marker->record, "job");
     const json_t *name;
     size_t i;
 
-    json_array_foreach(json_object_get(json_object_get(marker->record, "job"), "restarts"), i, name)
+    if (strcmp(point->name, hf_json_text(names, "restarts_until")) <= 0)
+        return true;
+    json_array_foreach(json_object_get(names, "restarts"), i, name)
     {
         if (strcmp(hf_text_or(json_string_value(name), ""), point->name) == 0)
             return true;
@@ -85,7 +88,7 @@ static bool has_restart(const struct hf_mirror_point *marker, const struct hf_mi
 bool hf_mirror_is_last_of_run(const struct hf_mirror_series *series,
                               const struct hf_mirror_point *point)
 {
-    for (size_t i = 0; i < series->point_count; i++) {
+    for (size_t i = series->point_count; i-- > 0;) {
         if (has_restart(&series->points[i], point))
             return true;
     }
@@ -100,7 +103,7 @@ bool hf_mirror_is_last_of_replaced_job(const struct hf_mirror_series *series, si
 
     if (newest == NULL || newest <= point || HF_MUTANT(mirror_forgets_replaced_job))
         return false;
-    if (has_restart(newest, point) ||
+    if (hf_mirror_is_last_of_run(series, point) ||
         (job[0] == '\0' &&
          strcmp(hf_json_text(json_object_get(newest->record, "job"), "follows"), point->name) == 0))
         return true;

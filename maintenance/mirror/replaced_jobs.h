@@ -16,7 +16,7 @@ const char *hf_mirror_point_operators(const struct hf_mirror_point *point);
 bool hf_mirror_is_last_of_run(const struct hf_mirror_series *series,
                               const struct hf_mirror_point *point);
 /* True for at most three restore points of each job ID, and three of the jobs that no source has listed. It is also
- * true for the last one with each set of operators, and for the last one before each recent restart of the checkpoint IDs. */
+ * true for the last one with each set of operators, and for the last one before each restart of the checkpoint IDs. */
 bool hf_mirror_is_last_of_replaced_job(const struct hf_mirror_series *series, size_t index);
 /* Lowers *index to the last complete or archived restore point of the next job or application that another one has replaced. Start with
  * `point_count`. False: there is none. */

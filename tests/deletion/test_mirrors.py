@@ -952,13 +952,24 @@ class JobsFromMirrors(MirrorScenario):
         self.assertEqual(self.numbers(), [8, 3], self.explain(""))
         self.assertRegex(self.prepare("checkpoints", "restore-advice", self.uri(self.to), JOB_A).output, "-s [^ ]*Z-3-")
         runs = []
-        for run, kept in (1, [8, 3, 1]), (5, [3, 1, 1, 1, 1, 1]), (6, [1] * 6):
+        for run, kept in (1, [8, 3, 1]), (6, [8, 3] + [1] * 6), (40, [8, 3] + [1] * 40):
             while len(runs) < run:
                 self.storage.snapshot()
                 self.clock.advance(wall=HOUR)
                 shutil.rmtree(self.job)
                 runs.append(self.mirrored(1, self.shared()))
             self.assertEqual(self.numbers(), kept, self.explain(str(run)))
+        advice = self.prepare("checkpoints", "restore-advice", self.uri(self.to), "--all").output
+        self.assertEqual(advice.count(" of an earlier run, complete"), 41, advice)
+        # The records that first listed the oldest runs are among the released ones.
+        for released, kept in (runs[:36], [8, 3, 1, 1, 1, 2]), (self.points()[:1], [3, 1, 1, 1, 3]):
+            for point in released:
+                os.unlink(point + ".json")
+            self.storage.snapshot()
+            self.clock.advance(wall=HOUR)
+            self.mirrored(kept[-1])
+            self.assertEqual(self.numbers(), kept, self.explain(""))
+        self.assert_all_intact()
 
     def test_the_earlier_run_remains_if_the_new_one_passes_its_ids_within_a_minute(self):
         for number in 4, 1, 2, 8, 9, 10:
