@@ -248,18 +248,25 @@ static enum hf_doctor_state check_job(struct hf_doctor *d, const json_t *job, bo
     const bool is_late = lag_ms >= d->config->alerts_mirror_lag;
     const bool has_copy = json_is_object(json_object_get(job, "copy"));
     const enum hf_doctor_state state = is_late || !has_copy ? HF_DOCTOR_FAIL : HF_DOCTOR_WARN;
+    char what[64];
 
     if (error[0] == '\0' && !is_late)
         return HF_DOCTOR_OK;
+    /* A failed copy has a lag, so an error without one is that of the cleanup. */
+    if (has_copy && lag_ms == 0 && error[0] != '\0')
+        snprintf(what, sizeof what, "is mirrored, but its cleanup is blocked");
+    else if (has_copy && lag_ms < 1000 && !is_late)
+        snprintf(what, sizeof what, "has an error");
+    else
+        snprintf(what, sizeof what, "%s %llu s", has_copy ? "is behind by" : "has had no copy for",
+                 (unsigned long long)(lag_ms / 1000));
     if (is_shown)
         hf_doctor_find(d, "mirror.jobs", state,
                        strstr(error, strerror(EROFS)) != NULL ? WRITABLE
                        : error[0] != '\0'                     ? "correct the cause in the message"
                                           : "raise mirror.bandwidth or the checkpoint interval",
-                       "job %s of %s/%s %s %llu s: %s", hf_json_text(job, "id"),
-                       hf_json_text(job, "namespace"), hf_json_text(job, "cluster"),
-                       has_copy ? "is behind by" : "has had no copy for",
-                       (unsigned long long)(lag_ms / 1000),
+                       "job %s of %s/%s %s: %s", hf_json_text(job, "id"),
+                       hf_json_text(job, "namespace"), hf_json_text(job, "cluster"), what,
                        hf_text_or(error, "copying is slower than checkpointing"));
     return state;
 }

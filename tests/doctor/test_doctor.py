@@ -455,6 +455,9 @@ class Mirrors(DoctorTest):
                 self.fine(found, "mirror.jobs")
             else:
                 self.bad(found, "mirror.jobs", "", state)
+        for lag_ms, text in (0, "is mirrored, but its cleanup is blocked: x"), (10, "has an error: x"), (2000, "is behind by 2 s: x"):
+            with Fake({"GET /v1/mirror/jobs": (200, {"target": "/m", "jobs": [{**good, "error": "x", "lag_ms": lag_ms}]})}) as daemon:
+                self.bad(self.doctor("--only", "mirror.jobs", "--endpoint", daemon.url), "mirror.jobs", text, "WARN")
 
     def test_the_directory_of_an_earlier_doctor_is_no_fault_and_is_removed(self):
         (left := self.store() / "doctor-0123456789abcdef").mkdir()
