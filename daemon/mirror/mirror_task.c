@@ -266,6 +266,7 @@ static enum hf_status copy(struct copier *c, struct hf_mirror_progress *progress
         .until_ms = order->has_ended
                         ? order->ended_ms + (may_share ? SHARED_END_SLACK_MS : END_SLACK_MS)
                         : 0,
+        .started_empty_ms = order->started_empty_ms,
         .has_ended = order->has_ended,
         .acquire = acquire,
         .release = release,

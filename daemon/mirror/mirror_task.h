@@ -28,7 +28,8 @@ struct hf_mirror_order {
     char uri[HF_GC_FILES_PATH_MAX];
     bool is_handle;
     uint64_t completed_ms;
-    uint64_t held_id; /* 0: the checkpoint cannot be held */
+    uint64_t started_empty_ms; /* as in hf_mirror_job */
+    uint64_t held_id;          /* 0: the checkpoint cannot be held */
     /* No other job is known to use the directory, so a listing may find a newer checkpoint. */
     bool may_list;
     /* An observed JobManager can exit, and so never report its last checkpoints. */

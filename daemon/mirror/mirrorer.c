@@ -11,6 +11,7 @@
 #include "loop/clock.h"
 #include "rpc/patterns.h"
 #include "store/observed.h"
+#include "store/runs.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -42,6 +43,7 @@ bool hf_mirrorer_order(const struct hf_mirrorer *m, struct hf_keyspace ks,
     struct hf_stored_job source;
     struct hf_cluster_info info;
     struct hf_cluster_ref ref;
+    struct hf_job_run run;
 
     if (!hf_stored_job_read(ks, m->config, job->cluster, job->id, &source) &&
         !hf_stored_job_read_observed(ks, job->cluster, job->id, &source))
@@ -68,6 +70,8 @@ bool hf_mirrorer_order(const struct hf_mirrorer *m, struct hf_keyspace ks,
                                                             : "");
     if (!hf_cluster_owner_get(ks, &ref, &out->owner))
         out->owner.name[0] = '\0';
+    if (hf_runs_newest(ks, job->cluster, job->id, &run) && run.origin == HF_ORIGIN_EMPTY)
+        out->started_empty_ms = run.started_ms;
     return true;
 }
 

@@ -142,8 +142,8 @@ static void add_restart(json_t *restarts, const char *point)
 /* A job may have started without its state, or from an older one. The first checkpoints of the new run can count as older
  * than the last one of the earlier run, so the marks of all restore points are merged. Those that do not fit into the
  * list become a bound, up to which nothing expires. */
-static void mark_restarts(const struct hf_mirror_series *s, uint64_t id, const char *digest,
-                          json_t *names)
+static void mark_restarts(const struct hf_mirror_series *s, const struct hf_mirror_job *job,
+                          uint64_t id, const char *digest, json_t *names)
 {
     const struct hf_mirror_point *newest = hf_mirror_series_newest(s);
     json_auto_t *restarts = json_array();
@@ -152,7 +152,9 @@ static void mark_restarts(const struct hf_mirror_series *s, uint64_t id, const c
         if (hf_mirror_is_last_of_run(s, &s->points[i]))
             add_restart(restarts, s->points[i].name);
     }
-    if (newest != NULL && id <= (uint64_t)hf_json_int(newest->record, "checkpoint") &&
+    if (newest != NULL &&
+        (id <= (uint64_t)hf_json_int(newest->record, "checkpoint") ||
+         hf_mirror_point_time(newest) < job->started_empty_ms) &&
         strcmp(digest, hf_json_text(newest->record, "sha256")) != 0 &&
         !HF_MUTANT(mirror_forgets_earlier_run))
         add_restart(restarts, newest->name);
@@ -186,7 +188,7 @@ json_t *hf_mirror_job_names(const struct hf_mirror_series *series, const struct 
     json_object_set_new(names, "operators", json_sprintf("%016" PRIx64, outline->operator_sum));
     mark_job(series, job, outline->head.checkpoint_id, digest, names);
     if (!job->has_several_jobs)
-        mark_restarts(series, outline->head.checkpoint_id, digest, names);
+        mark_restarts(series, job, outline->head.checkpoint_id, digest, names);
     for (size_t i = 0; i < HF_COUNT_OF(texts); i++) {
         if (hf_text_or(texts[i][1], NULL) != NULL)
             json_object_set_new(names, texts[i][0], json_string(texts[i][1]));

@@ -95,6 +95,8 @@ struct hf_mirror_job {
     bool is_starting;
     /* The job's newest checkpoint by an HA source, or 0. A listing ignores earlier ones with a higher ID, as another job's. */
     uint64_t listed_id, listed_ms;
+    /* When the job's current run started without state. 0: it has restored state, or that is unknown. */
+    uint64_t started_empty_ms;
     /* A listing ignores the checkpoints that were written later. 0: none is ignored. */
     uint64_t until_ms;
     /* No further call is expected, so no cleanup waits for the roots. */

@@ -15,6 +15,7 @@ from tests.lib import http, messages, recovery_files
 from tests.lib.failure import wait_until
 from tests.lib.paths import BUILD
 from tests.observed.fake_jobmanager import FakeJobManager, Job
+from tests.rpc.test_runs import facts
 
 BOUND_S = 60
 HELD_MAX = 50
@@ -146,6 +147,21 @@ class Copies(Mirror):
             self.commit(job, number)
             self.copied(number, job.id)
         self.assertEqual(sorted((each["id"], each["verdict"]) for each in self.advice()), [(JOB_A, "restorable"), (JOB_B, "restorable")])
+
+    def test_the_earlier_run_remains_if_a_start_without_state_has_passed_its_ids(self):
+        self.start({"mirror.keep": "1"})
+        for numbers, restore_path, kept in ((3,), "", [3]), ((7, 8), "", [3, 8]), ((9, 10), "file:/savepoints/savepoint-1", [3, 10]), ((20,), "", [3, 10, 20]):
+            self.clock.advance(wall=3600)
+            job = PluginJob(self, "blue", JOB_A, self.cp1, submit=False)
+            job.session.call("PUT", f"/graphs/{JOB_A}", recovery_files.graph(JOB_A), facts(graph={"name": "orders", "restore_path": restore_path}))
+            job.session.call("POST", f"/jobs/{JOB_A}/counter/reserve", {"count": 100})
+            self.clock.advance(wall=10)
+            for number in numbers:
+                job.complete(number)
+                self.copied(number)
+            self.wait_for(lambda kept=kept: sorted(self.numbers()) == kept, f"the restore points {kept}")
+            job.cancel()
+            self.wait_for(lambda: not self.get("/v1/mirror/jobs")["jobs"], "the end of the job")
 
     def test_an_observed_job_is_mirrored(self):
         flink = FakeJobManager()
