@@ -1,5 +1,5 @@
 /* The jobs are listed whenever the state has changed. A job is due when the listing shows a new
- * checkpoint or its end, after a pause if its last copy failed, and otherwise every
+ * checkpoint or its end, after a pause if its last copy failed or deletions wait, and otherwise every
  * HF_MIRROR_RECHECK_MS. */
 #include "daemon/mirror/mirrorer_parts.h"
 
@@ -24,6 +24,8 @@ enum {
     /* The observer can find or lose a cluster without a change of the state. */
     UNCHANGED_MS = 10 * 1000,
     ALERTS_MS = 1000,
+    /* The first pause before waiting deletions are retried. It doubles with each attempt. */
+    CLEANUP_MS = 30 * 1000,
     QUIET_FAILURES = 2,
     /* How long the last copy of an ended job is retried while a storage fails. */
     ENDED_MS = 24 * 3600 * 1000,
@@ -298,6 +300,20 @@ static bool waits_for_mount(const struct hf_mirrored_job *job)
            job->last_order != NULL && !job->was_mirrored;
 }
 
+static uint64_t idle_pause_ms(struct hf_mirrored_job *job)
+{
+    const struct hf_mirror_work *work = &job->progress.state.work;
+
+    if (!work->has_garbage)
+        job->cleanup_pause_ms = 0;
+    else if (job->cleanup_pause_ms == 0 || work->has_published)
+        job->cleanup_pause_ms = CLEANUP_MS;
+    else if (job->cleanup_pause_ms < HF_MIRROR_RECHECK_MS)
+        job->cleanup_pause_ms *= 2;
+    return work->has_garbage && job->cleanup_pause_ms < HF_MIRROR_RECHECK_MS ? job->cleanup_pause_ms
+                                                                             : HF_MIRROR_RECHECK_MS;
+}
+
 static void job_reschedule(struct hf_mirrorer *m, struct hf_mirrored_job *job)
 {
     struct hf_task *task = &job->entry.task;
@@ -321,8 +337,8 @@ static void job_reschedule(struct hf_mirrorer *m, struct hf_mirrored_job *job)
         task->failures = 0;
         job->has_succeeded = true;
         job->behind_at = job->news_at;
-        task->due_at =
-            job->news_at != 0 || job->last_order != NULL ? now : now + HF_MIRROR_RECHECK_MS;
+        const uint64_t pause_ms = idle_pause_ms(job);
+        task->due_at = job->news_at != 0 || job->last_order != NULL ? now : now + pause_ms;
         job_error_set(job, &job->progress.state.work.cleanup);
     } else if (is_overtaken) {
         task->failures = 0;

@@ -37,6 +37,8 @@ struct hf_mirrored_job {
     uint64_t behind_at;
     /* When the listing first showed a checkpoint after the start of the last copy; or 0. */
     uint64_t news_at;
+    /* The last pause before waiting deletions were retried. 0: none wait. */
+    uint64_t cleanup_pause_ms;
     bool is_last_copy;  /* the running copy sees the job's last checkpoint */
     bool backs_off;     /* a storage has failed, so a new checkpoint waits for `due_at` too */
     bool has_succeeded; /* under this leader */

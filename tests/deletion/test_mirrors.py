@@ -520,6 +520,16 @@ class JobsFromMirrors(MirrorScenario):
         server.before_request = lambda request: self.clock.advance(monotonic=load_s * request.path.endswith("/configmaps"))
         return PluginJob(self, "blue", JOB_A, self.cp1)
 
+    def test_the_daemon_soon_deletes_the_waiting_restore_points_of_an_idle_job(self):
+        job = self.slowly_mirrored_job(0)
+        for number in range(1, 5):
+            self.clock.advance(wall=1)
+            job.complete(number)
+            self.daemon.run_timers(1)
+        self.assertGreater(len(self.points()), 1)
+        self.daemon.run_timers(40, 4)
+        self.assertEqual(self.numbers(), [4])
+
     def test_the_daemon_keeps_a_claimed_restore_point_if_the_roots_load_slowly(self):
         """By checkpoint 5, the mirror has used up its time for additional loads."""
         for claimed in 5, 2:
