@@ -171,7 +171,7 @@ void hf_journal_reign_drop(struct hf_journal *j)
     j->seal_at = (struct hf_position){0, 0};
     j->seal_stands = false;
     j->settled = false;
-    j->behind = (struct hf_position){0, 0};
+    j->end.step = HF_LOG_END_INTACT;
     j->damage.status = HF_OK;
     hf_journal_reads_drop(j);
     hf_journal_truncation_drop(j);

@@ -10,7 +10,7 @@
  *   loading    the newest snapshot F                            │
  *   replaying  slots after F, in order; a seal opens the next epoch
  *   settling   what was read is made durable (file stores)      │
- *   looking    nothing stands behind the first free slot        │
+ *   looking    no object shows a loss at the first free slot    │
  *   sealing    first free slot: put-if-absent of our seal       │
  *   rechecking list snap/ again; newest is not F ───────────────┘
  *   opening    the first record of our own epoch

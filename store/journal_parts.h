@@ -8,6 +8,7 @@
 #define HF_STORE_JOURNAL_PARTS_H
 
 #include "store/journal.h"
+#include "store/log_end.h"
 
 enum {
     /* Newest snapshots that are remembered from a listing. Older ones are met by a later
@@ -107,7 +108,8 @@ struct hf_journal {
     struct hf_position snaps[HF_SNAPSHOTS_TRACKED];
     size_t snap_count;
     struct hf_position base; /* F; (0,0) when there was no snapshot */
-    struct hf_position at;   /* the slot looked at */
+    bool base_is_restored;
+    struct hf_position at; /* the slot looked at */
     /* A window over the slots from `at` on: slot N of the epoch has place N %
      * HF_JOURNAL_READ_AHEAD. */
     struct slot_read reads[HF_JOURNAL_READ_AHEAD];
@@ -118,9 +120,8 @@ struct hf_journal {
     struct hf_hash seal_hash;
     bool seal_stands; /* our seal was read in slot `at` */
     bool settled;     /* what was read is durable */
-    /* A record that was found behind slot `at` after that slot had been read as empty, which shows
-     * a hole; (0,0): none. */
-    struct hf_position behind;
+    /* The check of slot `at`, after it was read as empty. */
+    struct hf_log_end end;
     /* Damage that was read, in the object `damaged`. Reported once the newest snapshot is known
      * not to have moved: see takeover_suspect(). */
     struct hf_error damage;

@@ -44,7 +44,8 @@ static void takeover_halt(struct hf_journal *j, enum hf_status status, const cha
     hf_journal_reign_drop(j);
     j->state = HF_JOURNAL_HALTED;
     j->fx->halted = true;
-    if (status == HF_FENCED) /* the note of a move, which has its own remedy */
+    /* The note of a move and a missing log have their own remedies. */
+    if (status == HF_FENCED || object[0] == '\0')
         hf_error_set(&j->fx->error, status, "%s", text);
     else
         hf_error_set(&j->fx->error, status, "%s: %.200s%s", object, text, REMEDY);
@@ -152,6 +153,7 @@ static void snapshots_listed(struct hf_journal *j)
         return;
     }
     j->base = newest;
+    j->base_is_restored = false;
     if (j->snap_count > 0) {
         snapshot_load(j);
         return;
@@ -195,6 +197,7 @@ static void snapshot_loaded(struct hf_journal *j)
     j->confirmed = j->ev->loaded->ks;
     j->ev->loaded->ks = (struct hf_keyspace){0};
     j->confirmed_revision = head->revision;
+    j->base_is_restored = hf_log_end_is_restored(head);
     j->position = head->at;
     j->chain = head->hash;
     j->owner = head->nonce;
@@ -347,7 +350,7 @@ static enum hf_status replay_slot(struct hf_journal *j, const struct slot_read *
     if (status != HF_OK)
         return status;
     j->settled = false;
-    j->behind = (struct hf_position){0, 0};
+    j->end.step = HF_LOG_END_INTACT;
     if (record.kind == HF_RECORD_DATA) {
         j->chain = record.hash;
         j->position = j->at;
@@ -380,68 +383,71 @@ static void takeover_suspect(struct hf_journal *j, const char *name, const struc
 
 /* -------------------------------------------------- what is behind the first free slot */
 
-/* Whether the record `behind` proves that the empty slot `at` was filled once. A leader sends a
- * record when the one before it is confirmed, and a candidate seals an epoch when it has read
- * all of it, so every slot before `behind` was filled. The exception is slot 1 of a later
- * epoch: a candidate with an old list of snapshots may have left its seal there. */
-static bool end_shows_a_hole(struct hf_position at, struct hf_position behind)
+static void end_request(struct hf_journal *j)
 {
-    return behind.epoch == at.epoch || behind.index > 1 || HF_MUTANT(first_slot_shows_a_hole);
+    j->call = j->end.step == HF_LOG_END_READ ? hf_journal_call_read(j, j->end.first)
+                                             : hf_journal_call_list(j, j->end.prefix, j->end.after);
 }
 
-/* The first free slot is the end of the log only if nothing stands behind it (decision 9). */
+/* The first free slot is the end of the log only if no other object shows a loss (decision 9). */
 static void end_look_behind(struct hf_journal *j)
 {
-    char name[HF_LOG_NAME_SIZE];
+    const struct hf_log_replayed replayed = {
+        .snapshot = j->base,
+        .is_restored = j->base_is_restored,
+        .has_data = hf_position_compare(j->position, j->base) != 0,
+        .free_slot = j->at,
+    };
 
     j->state = HF_JOURNAL_LOOKING;
-    hf_log_name(j->at, name);
-    j->call = hf_journal_call_list(j, "log/", name);
+    hf_log_end_begin(&j->end, &replayed);
+    end_request(j);
 }
 
-/* Slot `at` was filled once and is empty. It was truncated, and then the newest snapshot has
- * moved; or the store has lost it. */
+/* Slot `at` is empty, and is not the end. Either the log was truncated, and then the newest snapshot
+ * has moved, or the store has lost data. */
 static void replay_found_hole(struct hf_journal *j)
 {
-    char missing[HF_LOG_NAME_SIZE];
-    char behind[HF_LOG_NAME_SIZE];
+    char missing[HF_LOG_NAME_SIZE] = "";
     struct hf_error error;
 
-    hf_log_name(j->at, missing);
-    hf_log_name(j->behind, behind);
-    hf_error_set(&error, HF_CORRUPT,
-                 "missing, although the later object %s exists: the store has lost data", behind);
+    if (j->end.step == HF_LOG_END_HOLE)
+        hf_log_name(j->at, missing);
+    hf_log_end_error(&j->end, &error);
     takeover_suspect(j, missing, &error);
 }
 
-/* Nothing that shows a hole: the end, which is sealed. Otherwise slot `at` is read again. */
+/* False: the request must be repeated. */
+static bool end_take_response(struct hf_journal *j)
+{
+    const struct hf_journal_event *ev = j->ev;
+
+    if (j->end.step == HF_LOG_END_LIST)
+        return ev->status == HF_OK &&
+               hf_log_end_listed(&j->end, ev->entries, ev->entry_count, ev->more, j->confirmed);
+    if (ev->status == HF_OK)
+        return hf_log_end_read(&j->end, hf_buf_bytes(ev->data));
+    return (ev->status == HF_NOT_FOUND || ev->status == HF_TOO_LARGE) &&
+           hf_log_end_read(&j->end, (struct hf_bytes){0});
+}
+
+/* If nothing shows a loss, slot `at` is sealed. Otherwise it is read again. */
 static void end_looked_behind(struct hf_journal *j)
 {
-    struct hf_position behind;
-
-    if (j->ev->status != HF_OK) {
+    if (!end_take_response(j))
         takeover_retry(j);
-        return;
-    }
-    for (size_t i = 0; i < j->ev->entry_count; i++) {
-        if (!hf_log_name_parse(j->ev->entries[i].name, &behind) || !end_shows_a_hole(j->at, behind))
-            continue;
-        j->behind = behind;
-        if (HF_MUTANT(hole_not_read_again))
-            replay_found_hole(j);
-        else /* a leader may have filled slot `at` since it was read, and gone on */
-            replay_start(j);
-        return;
-    }
-    /* Also after a name that is not ours: slots may stand behind it. */
-    if (j->ev->more && j->ev->entry_count > 0)
-        j->call = hf_journal_call_list(j, "log/", j->ev->entries[j->ev->entry_count - 1].name);
-    else
+    else if (j->end.step == HF_LOG_END_INTACT)
         epoch_seal(j);
+    else if (!hf_log_end_is_loss(&j->end))
+        end_request(j);
+    else if (HF_MUTANT(hole_not_read_again))
+        replay_found_hole(j);
+    else /* a leader may have filled slot `at` since it was read, and continued */
+        replay_start(j);
 }
 
 /* Walks the log as far as the answers reach, then asks for more. An absent slot leads to
- * SETTLING, then to LOOKING, and, when something stands behind it, to replay_found_hole(). Our own
+ * SETTLING, then to LOOKING, and, when another object shows a loss, to replay_found_hole(). Our own
  * seal leads to SETTLING as well. */
 static void replay_go_on(struct hf_journal *j)
 {
@@ -455,7 +461,7 @@ static void replay_go_on(struct hf_journal *j)
         hf_log_name(at, name);
         if (read->status == HF_NOT_FOUND) {
             hf_journal_reads_drop(j);
-            if (j->behind.index != 0)
+            if (hf_log_end_is_loss(&j->end))
                 replay_found_hole(j);
             else if (!j->settled && !HF_MUTANT(settle_dropped))
                 replay_settle(j);

@@ -241,7 +241,7 @@ SUITES = [
           pytest("tests/rpc/test_failure_detection.py"), "java zookeeper",
           "plugin sessions and replicas end early on evidence only: refused ports, sidecars, reports of a standby, lost nodes"),
     Suite("bad-input", "bad input", "quick", "release", "junit", 300,
-          pytest("tests/rpc/test_bad_input.py", "tests/rpc/test_store_copy.py"), "",
+          pytest("tests/rpc/test_bad_input.py", "tests/rpc/test_store_copy.py", "tests/rpc/test_lost_log.py"), "",
           "wrong settings, foreign and damaged stores, a full disk, hostile connections, a copy of a store in use: a clear error, nothing lost"),
     Suite("bad-input", "what people type", "quick", "release", "junit", 300,
           pytest("tests/rpc/test_typed.py"), "curl shells",

@@ -24,7 +24,8 @@ struct hf_blob_file_options {
      * one writes the log. False: the folder is locked for this process alone. */
     bool shared;
     /* For dry runs: opening makes the usual checks, but creates, deletes and holds nothing. A
-     * directory that opening would create is an empty store. The caller must only read and list. */
+     * directory that opening would create is an empty store. The caller must only read and list.
+     * With `shared`, the lock of a daemon is ignored. */
     bool read_only;
 };
 

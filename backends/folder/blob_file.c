@@ -653,7 +653,7 @@ enum hf_status hf_blob_file_open(struct hf_blob **out_blob, uv_loop_t *loop, con
     STAILQ_INIT(&blob->removed);
     STAILQ_INIT(&blob->to_remove);
     enum hf_status status = options->read_only
-                                ? hf_folder_inspect(&blob->folder, folder, err)
+                                ? hf_folder_inspect(&blob->folder, folder, options->shared, err)
                                 : hf_folder_claim(&blob->folder, folder, options->shared, err);
     if (status == HF_OK) {
         blob->worker =

@@ -169,9 +169,10 @@ enum hf_status hf_folder_list(struct hf_folder_call *call, const char *prefix, c
  * says what to change. Release the folder in any case. */
 HF_MUST_USE enum hf_status hf_folder_claim(struct hf_folder *folder, const char *path, bool shared,
                                            struct hf_error *err);
-/* Makes the checks of an exclusive claim, but writes nothing and holds no lock. */
+/* Makes the checks of an exclusive claim, but writes nothing and holds no lock. With `shared`, a
+ * daemon may be using the folder. */
 HF_MUST_USE enum hf_status hf_folder_inspect(struct hf_folder *folder, const char *path,
-                                             struct hf_error *err);
+                                             bool shared, struct hf_error *err);
 /* After the last thread has ended. Closing a descriptor releases its lock. */
 void hf_folder_release(struct hf_folder *folder);
 

@@ -251,7 +251,8 @@ enum hf_status hf_folder_claim(struct hf_folder *folder, const char *path, bool 
     return HF_OK;
 }
 
-enum hf_status hf_folder_inspect(struct hf_folder *folder, const char *path, struct hf_error *err)
+enum hf_status hf_folder_inspect(struct hf_folder *folder, const char *path, bool shared,
+                                 struct hf_error *err)
 {
     char other[HF_FOLDER_PATH_MAX];
 
@@ -263,7 +264,7 @@ enum hf_status hf_folder_inspect(struct hf_folder *folder, const char *path, str
         access(other[0] != '\0' ? other : "/", W_OK | X_OK) == 0)
         return HF_OK;
     status = existing_check(folder->path, errno, err);
-    if (status != HF_OK)
+    if (status != HF_OK || shared)
         return status;
     hf_folder_path(folder, "lock", other);
     hf_auto_fd int fd = open(other, O_RDONLY | O_CLOEXEC);

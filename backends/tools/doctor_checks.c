@@ -9,6 +9,7 @@
 #include "backends/common/blob_wait.h"
 #include "backends/folder/blob_file.h"
 #include "backends/registry.h"
+#include "backends/tools/store_fence.h"
 #include "loop/clock.h"
 #include "loop/wait.h"
 #include "store/moved.h"
@@ -128,6 +129,35 @@ static void moved_read_folder(struct hf_store_trial *trial, const char *folder)
     fclose(file);
 }
 
+/* Only corruption is a result. Daemons may be running, and try_rights reports failed requests. */
+static void log_check(struct hf_store_trial *trial, const struct hf_config *config)
+{
+    const struct hf_backend_options options = {
+        .folder = {.shared = true, .read_only = true}, .plain = true, .config = config};
+    struct hf_store_contents contents = {0};
+    struct hf_blob_waited call = {0};
+    struct hf_error err = {0};
+    uv_loop_t loop;
+    struct hf_store_fence fence = {.loop = &loop, .contents = &contents};
+
+    if (uv_loop_init(&loop) != 0)
+        return;
+    if (hf_registry_blob_open(&fence.blob, &loop, config->store, &options, &err) == HF_OK) {
+        hf_blob_read(fence.blob, &call.req, HF_STORE_META_NAME, 0, 0, MARK_MAX, hf_blob_waited_cb);
+        if (hf_blob_wait(&loop, &call, NULL) == HF_OK &&
+            hf_store_fence_find(&fence, &err) == HF_CORRUPT) {
+            if (!fence.has_no_log)
+                hf_error_wrap(&err, HF_CORRUPT,
+                              "see 'Data corruption' in docs/operations/README.md");
+            trial_note(trial, HF_TRIAL_OPEN, HF_CORRUPT, &err);
+        }
+    }
+    hf_blob_req_release(&call.req);
+    hf_store_fence_release(&fence);
+    hf_store_contents_release(&contents);
+    hf_blob_loop_close(&loop, fence.blob);
+}
+
 static void policy_read(uv_loop_t *loop, struct hf_blob *blob, json_t *policy)
 {
     static const struct {
@@ -242,6 +272,8 @@ void hf_trial_store(struct hf_store_trial *trial, const struct hf_config *config
     *trial = (struct hf_store_trial){0};
     if (folder == NULL) {
         try_store(trial, config, config->store);
+        if (trial->steps[HF_TRIAL_PROMISES].was_tried)
+            log_check(trial, config);
         return;
     }
     moved_read_folder(trial, folder);
@@ -256,6 +288,7 @@ void hf_trial_store(struct hf_store_trial *trial, const struct hf_config *config
     }
     try_store(trial, config, own);
     nftw(own, remove_cb, FOLDER_DEPTH, FTW_DEPTH | FTW_PHYS);
+    log_check(trial, config);
 }
 
 enum hf_status hf_trial_store_settings(const struct hf_config *config, struct hf_error *err)

@@ -51,7 +51,8 @@ struct hf_store_trial {
  * folder of its own, "doctor-" and random digits, which is removed as well: lock, ballast and
  * objects of a running daemon are left alone. The folder of the store has to exist; a missing one
  * is told as a failure of HF_TRIAL_CREATE. Run it as the daemon's user, whose rights are in
- * question. */
+ * question. It then reads the newest snapshot and the log: if they are corrupt or incomplete,
+ * HF_TRIAL_OPEN has HF_CORRUPT. */
 void hf_trial_store(struct hf_store_trial *trial, const struct hf_config *config);
 
 /* Reads the policy (backends/bucket/bucket_policy.h) of "scheme://bucket/", and writes nothing. If a

@@ -2,6 +2,7 @@
 
 #include "backends/common/blob_wait.h"
 #include "store/backup_state.h"
+#include "store/log_end.h"
 #include "store/snapshot.h"
 #include "store/txn.h"
 
@@ -48,8 +49,10 @@ enum hf_status hf_store_contents_load(struct hf_store_contents *contents, uv_loo
         return hf_error_set(err, HF_NO_MEMORY, "out of memory while reading the store");
     hf_snapshot_name(snapshot, name);
     const enum hf_status status = decode_snapshot(loop, blob, name, &decoder, err);
-    if (status == HF_OK)
+    if (status == HF_OK) {
         contents->state = hf_keyspace_ref(decoder.ks);
+        contents->is_restored = hf_log_end_is_restored(&decoder.head);
+    }
     hf_snapshot_decoder_release(&decoder);
     if (status == HF_NOT_FOUND)
         return hf_error_set(err, HF_CONFLICT, "a daemon has deleted a snapshot; stop all replicas");
@@ -67,6 +70,7 @@ enum hf_status hf_store_contents_apply(struct hf_store_contents *contents,
 
     if (record->kind != HF_RECORD_DATA)
         return HF_OK;
+    contents->has_data = true;
     enum hf_status status = hf_batch_decode(record->body, &batch, err);
     if (status != HF_OK)
         return status;

@@ -13,6 +13,8 @@
 /* Zeroed at first. */
 struct hf_store_contents {
     struct hf_keyspace state;
+    bool is_restored; /* `holdfast restore` wrote the snapshot */
+    bool has_data;    /* a DATA record was applied */
     /* {name of a payload that has not been found intact: [its digest in hexadecimal, the key that references it]} */
     json_t *unverified;
 };

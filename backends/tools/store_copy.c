@@ -1,6 +1,6 @@
 /* Copies a store, in steps that make a copy cut off in the middle harmless:
  *
- *   1. read the mark of `from`: without one it is no store
+ *   1. read the mark of `from`, without which it is no store, and check its log
  *   2. each object of `to` has to exist in `from`, so nothing of another store gets mixed in
  *   3. count, for the progress, while `to` has a test object that must not appear in `from`
  *   4. probe a bucket, because the daemon opens a store in use even if its puts are not atomic
@@ -146,10 +146,12 @@ static enum hf_status object_judged(struct copying *c, const char *name, enum hf
 
     if (!equal)
         return hf_error_set(err, wrote == HF_EXISTS ? HF_EXISTS : HF_CORRUPT,
-                            wrote == HF_EXISTS ? "%.200s: %.100s already exists with different "
-                                                 "content; choose an empty destination"
-                                               : "%.200s: %.100s failed verification: the data "
-                                                 "read back differs from the data written",
+                            wrote == HF_EXISTS
+                                ? "%.200s: %.100s already exists with different "
+                                  "content; choose an empty destination"
+                                : "%.200s: %.100s failed verification: the data "
+                                  "read back differs from the data written; empty the "
+                                  "destination before you repeat the copy",
                             c->to.name, name);
     copy->there += wrote == HF_EXISTS;
     copy->copied += wrote != HF_EXISTS;
@@ -550,23 +552,9 @@ static bool note_encode(struct copying *c)
     return hf_moved_encode(c->fence.slot, destination, &c->note);
 }
 
-/* A store is moved only once, because a daemon may be using the first destination. A plain copy
- * also saves a corrupt store. */
+/* A store is moved only once, because a daemon may be using the first destination. */
 static enum hf_status check_fence(struct copying *c, struct hf_error *err)
 {
-    c->fence = (struct hf_store_fence){
-        .loop = &c->loop,
-        .blob = c->from.blob,
-        .contents = c->copy->moves && c->mode != COUNT ? &c->contents : NULL};
-    enum hf_status status = hf_store_fence_find(&c->fence, err);
-
-    if (status == HF_CORRUPT && c->copy->moves)
-        return hf_error_wrap(err, status,
-                             "%.200s cannot be moved until it is repaired (see 'Corrupt "
-                             "store' in docs/operations/README.md)",
-                             c->from.name);
-    if (status != HF_OK && status != HF_CORRUPT)
-        return hf_error_wrap(err, status, "%.200s", c->from.name);
     if (!note_encode(c))
         return hf_error_set(err, HF_NO_MEMORY, "out of memory while copying the store");
     c->copy->was_moved = c->fence.note.size > 0;
@@ -616,7 +604,43 @@ static enum hf_status check_direction(struct copying *c, struct hf_error *err)
                         c->to.name, c->from.name);
 }
 
-static enum hf_status check_and_count(struct copying *c, struct hf_error *err)
+static enum hf_status find_fence(struct copying *c, struct hf_error *err)
+{
+    c->fence = (struct hf_store_fence){
+        .loop = &c->loop,
+        .blob = c->from.blob,
+        .contents = c->copy->moves && c->mode != COUNT ? &c->contents : NULL};
+    const enum hf_status status = hf_store_fence_find(&c->fence, err);
+
+    if (status == HF_OK || (status == HF_CORRUPT && !c->copy->moves))
+        return HF_OK;
+    if (status == HF_CORRUPT && !c->fence.has_no_log)
+        return hf_error_wrap(err, status,
+                             "%.200s cannot be moved until it is repaired (see 'Corrupt "
+                             "store' in docs/operations/README.md)",
+                             c->from.name);
+    return hf_error_wrap(err, status, "%.200s", c->from.name);
+}
+
+/* A plain copy also saves a corrupt log, so it only reports what find_fence refuses for a move. It
+ * refuses a store that has no log to save. */
+static enum hf_status check_log(struct copying *c, struct hf_error *err)
+{
+    struct hf_store_fence fence = {
+        .loop = &c->loop, .blob = c->from.blob, .contents = &c->contents};
+    struct hf_error why = {0};
+    const enum hf_status status = hf_store_fence_find(&fence, &why);
+
+    hf_store_fence_release(&fence);
+    if (status == HF_CORRUPT && !fence.has_no_log)
+        c->copy->log_fault = why;
+    else if (status != HF_OK)
+        return hf_error_set(err, status, "%.200s: %s", c->from.name, why.text);
+    return HF_OK;
+}
+
+/* Call before `to` is opened, which creates its directory. */
+static enum hf_status check_source(struct copying *c, struct hf_error *err)
 {
     enum hf_status status = read_store_id(c, HF_STORE_META_NAME, err);
 
@@ -628,7 +652,14 @@ static enum hf_status check_and_count(struct copying *c, struct hf_error *err)
     if (status == HF_OK)
         status = read_store_id(c, HF_STORE_COPY_META_NAME, err);
     if (status == HF_OK || status == HF_NOT_FOUND)
-        status = check_fence(c, err);
+        status = find_fence(c, err);
+    return status == HF_OK && !c->copy->moves && c->mode != COUNT ? check_log(c, err) : status;
+}
+
+static enum hf_status check_and_count(struct copying *c, struct hf_error *err)
+{
+    enum hf_status status = check_fence(c, err);
+
     if (status != HF_OK)
         return status;
     status = read_piece(c, &c->to, HF_STORE_META_NAME, 0, err);
@@ -769,22 +800,6 @@ static enum hf_status copy_all(struct copying *c, struct hf_error *err)
     return c->copy->moves ? finish_move(c, err) : copy_mark(c, err);
 }
 
-/* A plain copy also saves a corrupt store, so it only reports what check_fence refuses for a move. */
-static enum hf_status check_log(struct copying *c, struct hf_error *err)
-{
-    struct hf_store_fence fence = {
-        .loop = &c->loop, .blob = c->from.blob, .contents = &c->contents};
-    struct hf_error why = {0};
-    const enum hf_status status = hf_store_fence_find(&fence, &why);
-
-    hf_store_fence_release(&fence);
-    if (status == HF_CORRUPT)
-        c->copy->log_fault = why;
-    else if (status != HF_OK)
-        return hf_error_set(err, status, "%.200s: %s", c->from.name, why.text);
-    return HF_OK;
-}
-
 static enum hf_status side_open(struct copying *c, struct side *side,
                                 const struct hf_config *config, struct hf_error *err)
 {
@@ -822,11 +837,11 @@ static enum hf_status run(struct hf_store_copy *copy, enum mode mode, struct hf_
     copy->all = copy->copied = copy->copied_bytes = copy->there = 0;
     enum hf_status status = side_open(c, &c->from, copy->from, err);
     if (status == HF_OK)
+        status = check_source(c, err);
+    if (status == HF_OK)
         status = side_open(c, &c->to, copy->to, err);
     if (status == HF_OK)
         status = check_and_count(c, err);
-    if (status == HF_OK && !copy->moves && mode != COUNT)
-        status = check_log(c, err);
     if (status == HF_OK)
         status = mode == COPY ? copy_all(c, err) : plan_all(c, err);
     for (size_t i = 0; i < SLOTS; i++) {

@@ -51,8 +51,9 @@ struct hf_store_copy {
  *   HF_INVALID     `to` is `from` or is inside it, or has failed the probe (blob_probe.h)
  *   HF_NOT_FOUND   `from` is no store of Holdfast
  *   HF_EXISTS      `to` holds something else, or `moves` is set and `from` was already moved
- *   HF_CORRUPT     an object is read back with other bytes than were written, or `moves` is set and the
- *                  log or the newest snapshot of `from` is corrupt (store_fence.h)
+ *   HF_CORRUPT     an object is read back with other bytes than were written, `from` has lost its whole
+ *                  log, or `moves` is set and the log or the newest snapshot of `from` is corrupt
+ *                  (store_fence.h)
  *   HF_CONFLICT    `from` has changed since the plan, or concurrent puts both succeed on `to`
  * Any other status comes from one of the stores. */
 HF_MUST_USE enum hf_status hf_store_copy(struct hf_store_copy *copy, struct hf_error *err);

@@ -1,7 +1,7 @@
 /* The steps are those of a takeover (decisions 2 and 9), without the replay:
  *
  *   1. list the snapshots
- *   2. follow the log to its first free slot
+ *   2. follow the log to its first free slot, and check that this slot is its end (store/log_end.h)
  *   3. create the note there: it races with the leader's next record and with any candidate's seal
  *   4. list the snapshots again: with a newer one, the slot may have been free only because it was
  *      truncated
@@ -11,6 +11,7 @@
 #include "backends/tools/store_fence.h"
 
 #include "backends/common/blob_wait.h"
+#include "store/log_end.h"
 #include "store/moved.h"
 
 #include <stdio.h>
@@ -79,18 +80,6 @@ static enum hf_status snapshot_recheck(const struct hf_store_fence *fence,
     return status;
 }
 
-/* A free slot before the end of the log was either truncated just now or lost. */
-static enum hf_status hole_report(const struct hf_store_fence *fence, struct hf_blob_waited *call,
-                                  struct hf_error *err)
-{
-    enum hf_status status = snapshot_recheck(fence, call, err);
-
-    if (status != HF_OK)
-        return status;
-    return hf_error_set(err, HF_CORRUPT, "%s is missing, although later records exist",
-                        fence->slot);
-}
-
 /* Advances `at` past the record that `read` has found there. A note leaves `at` as it is. */
 static enum hf_status slot_take(struct hf_store_fence *fence, struct hf_blob_waited *read,
                                 struct hf_position *at, struct hf_error *err)
@@ -139,18 +128,67 @@ static enum hf_status slots_follow(struct hf_store_fence *fence, size_t count,
     return status;
 }
 
-/* The log is known to reach `last`. */
-static enum hf_status log_follow(struct hf_store_fence *fence, struct hf_blob_waited *call,
-                                 struct hf_position at, struct hf_position last,
-                                 struct hf_error *err)
+/* Advances `at` to a free slot or a note. The log is known to reach `last`. */
+static enum hf_status log_follow(struct hf_store_fence *fence, struct hf_position *at,
+                                 struct hf_position last, struct hf_error *err)
 {
     enum hf_status status = HF_OK;
 
     while (status == HF_OK && !fence->is_set)
-        status = slots_follow(fence, hf_position_compare(at, last) < 0 ? READ_AHEAD : 1, &at, err);
+        status = slots_follow(fence, hf_position_compare(*at, last) < 0 ? READ_AHEAD : 1, at, err);
+    return status == HF_NOT_FOUND ? HF_OK : status;
+}
+
+static enum hf_status end_request(const struct hf_store_fence *fence, struct hf_blob_waited *call,
+                                  struct hf_log_end *end, struct hf_error *err)
+{
+    const struct hf_blob_req *req = &call->req;
+    char name[HF_LOG_NAME_SIZE];
+    enum hf_status status;
+    bool ok;
+
+    if (end->step == HF_LOG_END_LIST) {
+        hf_blob_list(fence->blob, &call->req, end->prefix, end->after, hf_blob_waited_cb);
+        status = hf_blob_wait(fence->loop, call, err);
+        if (status != HF_OK)
+            return hf_error_wrap(err, status, "list %s", end->prefix);
+        ok = hf_log_end_listed(end, req->entries, req->entry_count, req->more,
+                               fence->contents->state);
+    } else {
+        hf_log_name(end->first, name);
+        status = object_read(fence, call, name, err);
+        if (status != HF_OK && status != HF_NOT_FOUND && status != HF_TOO_LARGE)
+            return status;
+        ok =
+            hf_log_end_read(end, status == HF_OK ? hf_buf_bytes(&req->data) : (struct hf_bytes){0});
+    }
+    return ok ? HF_OK : hf_error_set(err, HF_NO_MEMORY, "out of memory while reading the store");
+}
+
+/* `at` is a free slot, and `contents` has all records before it. */
+static enum hf_status end_check(struct hf_store_fence *fence, struct hf_blob_waited *call,
+                                struct hf_position at, struct hf_error *err)
+{
+    const struct hf_log_replayed replayed = {.snapshot = fence->snapshot,
+                                             .is_restored = fence->contents->is_restored,
+                                             .has_data = fence->contents->has_data,
+                                             .free_slot = at};
+    enum hf_status status = HF_OK;
+    struct hf_log_end end;
+
+    hf_log_end_begin(&end, &replayed);
+    while (status == HF_OK && (end.step == HF_LOG_END_LIST || end.step == HF_LOG_END_READ))
+        status = end_request(fence, call, &end, err);
+    if (status != HF_OK || !hf_log_end_is_loss(&end))
+        return status;
+    status = object_read(fence, call, fence->slot, err);
+    if (status == HF_OK)
+        return hf_error_set(err, HF_CONFLICT, "a daemon is writing to the log; stop all replicas");
     if (status != HF_NOT_FOUND)
         return status;
-    return hf_position_compare(at, last) > 0 ? HF_OK : hole_report(fence, call, err);
+    fence->has_no_log = end.step == HF_LOG_END_NO_LOG;
+    status = hf_log_end_error(&end, err);
+    return fence->has_no_log ? status : hf_error_wrap(err, status, "%s", fence->slot);
 }
 
 static enum hf_status end_find(struct hf_store_fence *fence, struct hf_blob_waited *call,
@@ -173,14 +211,23 @@ static enum hf_status end_find(struct hf_store_fence *fence, struct hf_blob_wait
     struct hf_position at = last;
     if (fence->contents != NULL || hf_position_compare(last, fence->snapshot) <= 0)
         at = (struct hf_position){fence->snapshot.epoch, fence->snapshot.index + 1};
-    return log_follow(fence, call, at, last, err);
+    status = log_follow(fence, &at, last, err);
+    if (status == HF_OK && fence->contents != NULL && !fence->is_set)
+        status = end_check(fence, call, at, err);
+    return status;
 }
 
 enum hf_status hf_store_fence_find(struct hf_store_fence *fence, struct hf_error *err)
 {
     struct hf_blob_waited call = {0};
     enum hf_status status = end_find(fence, &call, err);
+    struct hf_error why = {0};
 
+    /* A log that was truncated meanwhile looks corrupt. */
+    if (status == HF_CORRUPT && snapshot_recheck(fence, &call, &why) != HF_OK) {
+        *err = why;
+        status = why.status;
+    }
     hf_blob_req_release(&call.req);
     return status;
 }

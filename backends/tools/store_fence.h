@@ -13,20 +13,22 @@
 struct hf_store_fence {
     uv_loop_t *loop;
     struct hf_blob *blob;
-    /* Not NULL: read the newest snapshot and every later record into this, and not only the last records. */
+    /* Not NULL: read the newest snapshot and every later record into this, and check
+     * that the store has lost none. NULL: read only the last records. */
     struct hf_store_contents *contents;
 
     /* Set by hf_store_fence_find. */
     struct hf_position snapshot; /* the newest one */
     char slot[HF_LOG_NAME_SIZE]; /* the first slot without a record */
     bool is_set;                 /* that slot has the note of a move */
+    bool has_no_log; /* with HF_CORRUPT: the finding is HF_LOG_END_NO_LOG (store/log_end.h) */
     /* The note in the slot, or else in HF_MOVED_NAME; empty if the store has neither. */
     struct hf_buf note;
 };
 
 /* Finds the end of the log, and writes nothing.
  *   HF_CORRUPT    an object that it reads is missing or cannot be decoded
- *   HF_CONFLICT   a daemon has truncated the log meanwhile
+ *   HF_CONFLICT   a daemon has extended or truncated the log meanwhile
  * Any other status comes from the store. */
 HF_MUST_USE enum hf_status hf_store_fence_find(struct hf_store_fence *fence, struct hf_error *err);
 

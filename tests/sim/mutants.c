@@ -40,7 +40,7 @@ const struct mutant_info mutants[] = {
          "a takeover does not look what is behind the first free slot"),
     CORE(hole_not_read_again, "store/journal_takeover.c",
          "... does not read the slot once more when something is behind it"),
-    CORE(first_slot_shows_a_hole, "store/journal_takeover.c",
+    CORE(first_slot_shows_a_hole, "store/log_end.c",
          "... takes a seal in the first slot of a later epoch for a sign of a hole"),
     CORE(damage_is_the_end, "store/journal_takeover.c",
          "a bad checksum is taken for the end of the log"),

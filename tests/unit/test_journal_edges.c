@@ -694,9 +694,100 @@ HF_TEST(journal_edges, first_slots_of_later_epochs_and_foreign_names_are_no_hole
     cr_assert_eq(hf_journal_state(journal), HF_JOURNAL_LOOKING);
     cr_assert_str_eq(pending[0].after, foreign[1]);
     answer_list(last, 1, false);
+    cr_assert_eq(pending[0].kind, HF_CALL_READ);
+    cr_assert_str_eq(pending[0].name, foreign[0]);
+    answer();
+    cr_assert_str_eq(pending[0].name, "payload/");
+    answer();
     cr_assert_eq(hf_journal_state(journal), HF_JOURNAL_SEALING);
     run();
     cr_assert(became_leader);
+    stop();
+}
+
+static void drop_log(void)
+{
+    for (size_t i = object_count; i-- > 0;) {
+        if (strncmp(objects[i].name, "log/", 4) == 0)
+            drop(objects[i].name);
+    }
+}
+
+static void takeover_is_refused(const char *text)
+{
+    const size_t count = object_count;
+
+    restart(1000);
+    event(HF_JOURNAL_ELECTED);
+    cr_assert(halted && !became_leader);
+    cr_assert_eq(why.status, HF_CORRUPT);
+    cr_assert_not_null(strstr(why.text, text), "%s", why.text);
+    cr_assert_eq(object_count, count, "something was written");
+}
+
+HF_TEST(journal_edges, a_first_slot_with_data_shows_a_hole)
+{
+    start();
+    event(HF_JOURNAL_ELECTED);
+    commit("/a");
+    restart(1000);
+    event(HF_JOURNAL_ELECTED);
+    drop("log/0000000000000001/0000000000000002");
+    drop("log/0000000000000001/0000000000000003");
+    takeover_is_refused("log/0000000000000002/0000000000000001");
+    stop();
+}
+
+/* A restore writes its snapshot for slot 1 too. */
+HF_TEST(journal_edges, a_snapshot_of_a_first_slot_needs_its_record)
+{
+    start();
+    restart(1);
+    event(HF_JOURNAL_ELECTED);
+    cr_assert_not_null(find("snap/0000000000000001-0000000000000001"));
+    restart(1000);
+    drop_log();
+    takeover_is_refused("snap/0000000000000001-0000000000000001");
+    stop();
+}
+
+HF_TEST(journal_edges, an_accepted_loss_outlasts_an_interrupted_takeover)
+{
+    start();
+    page_max = 1;
+    put("payload/ab/abcd", HF_BYTES_OF_STRING("graph"));
+    takeover_is_refused("log/0000000000000000/0000000000000001.lost");
+    put("log/0000000000000000/0000000000000001.lost", HF_BYTES_OF_STRING("x"));
+    restart(1000);
+    odd(HF_CALL_CREATE, "log/0000000000000001/", HF_UNAVAILABLE);
+    event(HF_JOURNAL_ELECTED);
+    cr_assert(!became_leader && find("log/0000000000000000/0000000000000001") != NULL);
+    restart(1000);
+    event(HF_JOURNAL_ELECTED);
+    cr_assert(became_leader);
+    stop();
+}
+
+HF_TEST(journal_edges, a_payload_of_a_leader_that_started_meanwhile_is_no_loss)
+{
+    static const char *const payload[] = {"payload/ab/abcd"};
+
+    start();
+    run_to_the_look();
+    answer();
+    struct hf_journal *candidate = journal;
+    const struct hf_journal_call listing = pending[--pending_count];
+    cr_assert_str_eq(listing.name, "payload/");
+    start();
+    event(HF_JOURNAL_ELECTED);
+    event(HF_JOURNAL_UNELECTED);
+    hf_journal_free(journal);
+    journal = candidate;
+    became_leader = false;
+    pending[pending_count++] = listing;
+    answer_list(payload, 1, false);
+    run();
+    cr_assert(became_leader && !halted, "%s", why.text);
     stop();
 }
 
