@@ -60,21 +60,27 @@ static int print_copied(struct hf_cli *cli, const struct hf_store_copy *copy)
     return 0;
 }
 
+/* The destination has the corrupt objects too, and a copy never overwrites an object. */
+#define EMPTY_FIRST "empty the destination before you repeat the copy"
+
 static int report_faults(const struct hf_cli *cli, const struct hf_store_copy *copy, int code)
 {
     if (code == 0 && copy->payload_fault.status != HF_OK)
         return hf_cli_refuse(
             HF_CORRUPT,
             "the %s is complete, but in both stores %s. Restore those objects from an earlier "
-            "copy, or submit their jobs again from their latest checkpoints",
-            copy->moves ? "move" : "copy", copy->payload_fault.text);
+            "copy, or submit their jobs again from their latest checkpoints%s",
+            copy->moves ? "move" : "copy", copy->payload_fault.text,
+            copy->moves ? "" : "; " EMPTY_FIRST);
     if (code != 0 || copy->log_fault.status == HF_OK)
         return code;
-    return hf_cli_refuse(HF_CORRUPT,
-                         "the source is corrupt, so no daemon can start on %s (see 'Corrupt store' "
-                         "in docs/operations/README.md): %s",
-                         cli->opt.dry_run ? "a copy" : "the copy, although it is complete",
-                         copy->log_fault.text);
+    return hf_cli_refuse(
+        HF_CORRUPT,
+        "the source is corrupt, so no daemon can start on %s (see 'Corrupt store' "
+        "in docs/operations/README.md): %s",
+        cli->opt.dry_run ? "a copy"
+                         : "the copy, although it is complete. Repair the source, and " EMPTY_FIRST,
+        copy->log_fault.text);
 }
 
 /* A moved store has the ID of its source, and on another server it can have the same URI. A daemon

@@ -16,6 +16,7 @@ from tests.rpc.harness import BOUND_S, CLI, Daemon, JobManager, on_bucket
 
 JOB = "a" * 32
 MOVED = 6  # the exit code of a daemon on a moved store
+EMPTY_FIRST = "empty the destination"
 
 
 @pytest.fixture(name="source")
@@ -269,7 +270,8 @@ def test_a_move_refuses_a_missing_or_corrupt_record(source, target, copy, down):
         copy(down, "--move", code=10)
         assert not notes(source) and not target.objects
         copy(down, "--dry-run", code=10)
-        assert key.removeprefix("state/") in copy(down, code=10) and target.objects[key] == source.objects[key]
+        errors = copy(down, code=10)
+        assert key.removeprefix("state/") in errors and EMPTY_FIRST in errors and target.objects[key] == source.objects[key]
         target.objects.clear()
         source.objects[key] = intact
 
@@ -293,14 +295,16 @@ def test_a_corrupt_snapshot_or_job_graph_is_reported(source, target, copy, down)
         intact = source.objects[key]
         source.objects[key] = intact[:-1] + bytes([intact[-1] ^ 1])
         target.objects.clear()
-        assert key.removeprefix("state/") in copy(down, code=10) and target.objects[key] == source.objects[key]
+        errors = copy(down, code=10)
+        assert key.removeprefix("state/") in errors and EMPTY_FIRST in errors and target.objects[key] == source.objects[key]
         if key == snapshot:
             target.objects.clear()
             assert "cannot be moved" in copy(down, "--move", code=10) and not notes(source)
         source.objects[key] = intact
     del source.objects[graphs[0]]
     target.objects.clear()
-    assert "the move is complete" in copy(down, "--move", code=10) and notes(source)
+    errors = copy(down, "--move", code=10)
+    assert "the move is complete" in errors and EMPTY_FIRST not in errors and notes(source)
 
 
 def test_a_moved_store_is_never_moved_anew(source, target, copy, down):
