@@ -10,7 +10,7 @@ static bool is_among(const char *word, const char *words)
     const size_t size = strlen(word);
 
     for (const char *at = strstr(words, word); size > 0 && at != NULL; at = strstr(at + 1, word)) {
-        if (at[-1] == ' ' && at[size] == ' ')
+        if (at > words && at[-1] == ' ' && at[size] == ' ')
             return true;
     }
     return false;
