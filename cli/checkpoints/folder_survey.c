@@ -177,7 +177,8 @@ static void warn_of_waiting_job(const struct hf_survey *survey)
             "them, run `holdfast gc run --folder DIR` with your retention and --unclaimed",
             awaited, cause);
     if (awaited > 0 && survey->other_workloads[0] != '\0')
-        hf_cli_warn("these workloads need the annotation too: %s", survey->other_workloads);
+        hf_cli_warn("the restore paths of these workloads or clusters are unknown too: %s",
+                    survey->other_workloads);
 }
 
 int hf_cli_survey_end(const struct hf_survey *survey)

@@ -28,6 +28,8 @@ struct finding {
     const char *ended;
     const char *ended_name;
     struct hf_known_fallbacks *known_fallbacks;
+    /* Owners that cannot be listed stop the command. */
+    bool requires_owners;
 };
 
 static struct hf_bytes last_segment(const char *path)
@@ -223,10 +225,18 @@ static enum hf_status take_owners(struct finding *f, const struct hf_orphans *or
                                   &candidates, err);
     if (status == HF_OK)
         hf_orphans_find_owners(orphans, &candidates);
-    if (candidates.count > 0 && candidates.clusters[0]->count_failure > 0)
-        hf_cli_warn("not checked: %s that may own a cluster: %s",
-                    candidates.clusters[0]->rows_failure[0].what,
-                    candidates.clusters[0]->rows_failure[0].why);
+    const struct hf_ev_failure *failure =
+        candidates.count > 0 && candidates.clusters[0]->count_failure > 0
+            ? &candidates.clusters[0]->rows_failure[0]
+            : NULL;
+    if (failure != NULL && f->requires_owners && !HF_MUTANT(leftovers_ignore_unread_owners))
+        status = hf_error_set(err, HF_UNAVAILABLE,
+                              "not checked: %.40s that may own a cluster (%.300s). Use credentials "
+                              "that may list them, or omit %s",
+                              failure->what, failure->why,
+                              ended[0] != '\0' ? "--ended-cluster" : "--sole");
+    else if (failure != NULL)
+        hf_cli_warn("not checked: %s that may own a cluster: %s", failure->what, failure->why);
     if (candidates.skipped[0] != '\0')
         hf_cli_warn("not checked: %s", candidates.skipped);
     for (size_t i = 0; status == HF_OK && i < candidates.count; i++) {
@@ -260,11 +270,12 @@ static enum hf_status take_observed(struct finding *f, const struct hf_orphans *
     return status;
 }
 
-/* If the other namespaces are forbidden, the roots have already reported them as not checked. */
+/* --sole and --ended-cluster are the user's statement about the namespaces that may not be read. */
 static enum hf_status take_all_namespaces(struct finding *f, struct hf_orphans *orphans,
                                           struct hf_error *err)
 {
     orphans->settings.namespace_ = NULL;
+    f->requires_owners = false;
     enum hf_status status = hf_orphans_observe(orphans, err);
     if (status == HF_FORBIDDEN)
         return HF_OK;
@@ -277,8 +288,12 @@ static enum hf_status check_options(struct finding *f, struct hf_error *err)
     struct hf_ha_sources *sources = NULL;
     enum hf_status status = hf_ha_sources_observe(f->cli, NULL, &sources, NULL, err);
 
-    if (status == HF_OK)
+    f->requires_owners = f->cli->command->changes;
+    if (status == HF_OK) {
+        sources->orphans.settings.owner_kinds =
+            f->requires_owners ? HF_OWNERS_FOR_DELETION : HF_OWNERS_FOR_REPORT;
         status = take_observed(f, &sources->orphans, err);
+    }
     if (status == HF_OK && sources->settings.kubernetes && sources->settings.file_count == 0 &&
         sources->orphans.settings.namespace_ != NULL)
         status = take_all_namespaces(f, &sources->orphans, err);

@@ -40,7 +40,7 @@ static enum hf_workload_roots workload_roots(const struct hf_cli *cli)
         return HF_WORKLOAD_ROOTS_ALL;
     /* No purge follows that could keep the shared files of a workload's checkpoint in the trash. */
     if (cli->opt.delete_ && cli->opt.ha_folder == NULL)
-        return HF_WORKLOAD_ROOTS_IF_PERMITTED;
+        return HF_WORKLOAD_ROOTS_ALL;
     return strcmp(cli->command->name, "checkpoints mirror") == 0 ? HF_WORKLOAD_ROOTS_IN_MIRRORS
                                                                  : HF_WORKLOAD_ROOTS_NONE;
 }
@@ -148,15 +148,35 @@ static void add_replaced(const struct hf_cli *cli, enum hf_orphans_roots which,
     hf_replaced_services_release(&own);
 }
 
+bool hf_cli_excludes_other_namespaces(const struct hf_cli *cli)
+{
+    for (size_t k = 0; k < cli->opt.unrelated.count; k++) {
+        if (strcmp(cli->opt.unrelated.at[k], HF_OTHER_NAMESPACES) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* `value` is a name, or a namespace with a slash and an asterisk. */
+static bool is_selected(const struct hf_root *root, const char *value)
+{
+    const char *name = hf_root_unrelated_name(root);
+    const size_t size = strcspn(value, "/");
+
+    return strcmp(name, value) == 0 ||
+           (size > 0 && strcmp(value + size, "/*") == 0 && strncmp(name, value, size + 1) == 0);
+}
+
 static void mark_unrelated(const struct hf_cli *cli, struct hf_roots *roots)
 {
+    roots->services.kubernetes.needs_confirmation =
+        workload_roots(cli) == HF_WORKLOAD_ROOTS_ALL && !hf_cli_excludes_other_namespaces(cli);
     for (size_t k = 0; k < cli->opt.unrelated.count; k++)
         hf_services_add_unrelated(&roots->services, cli->opt.unrelated.at[k]);
     for (size_t i = 0; i < roots->count; i++) {
         struct hf_root *root = &roots->at[i];
         for (size_t k = 0; root->cluster[0] != '\0' && k < cli->opt.unrelated.count; k++)
-            root->is_unrelated = root->is_unrelated || strcmp(hf_root_unrelated_name(root),
-                                                              cli->opt.unrelated.at[k]) == 0;
+            root->is_unrelated = root->is_unrelated || is_selected(root, cli->opt.unrelated.at[k]);
     }
 }
 
@@ -183,9 +203,13 @@ void hf_cli_check_unrelated(const struct hf_cli *cli, const struct hf_roots *roo
     for (size_t k = 0; k < cli->opt.unrelated.count; k++) {
         const char *cluster = cli->opt.unrelated.at[k];
         size_t i = 0;
-        while (i < roots->count && strcmp(hf_root_unrelated_name(&roots->at[i]), cluster) != 0)
+        while (i < roots->count && !is_selected(&roots->at[i], cluster))
             i++;
-        if (i == roots->count && !is_active_application(cli, cluster))
+        if (strcmp(cluster, HF_OTHER_NAMESPACES) == 0) {
+            if (!hf_cli_stock_ha_is_source(cli) &&
+                cli->command->context_sources != HF_SOURCES_OF_ORPHANS)
+                hf_cli_warn("--unrelated %s has no effect without --kubernetes", cluster);
+        } else if (i == roots->count && !is_active_application(cli, cluster))
             hf_cli_warn(
                 "--unrelated %s has no effect: no source lists a job of that cluster. Use "
                 "NAMESPACE/CLUSTER, the cluster ID on ZooKeeper, or the ID of a YARN application "

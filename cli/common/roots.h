@@ -21,6 +21,8 @@ HF_MUST_USE enum hf_status hf_cli_roots_load_for_purge(struct hf_cli *cli, struc
 /* hf_yarn_starts_check with the command's options. */
 HF_MUST_USE enum hf_status hf_cli_check_yarn_starts(const struct hf_cli *cli, uint64_t loaded_at,
                                                     struct hf_roots *roots, struct hf_error *err);
+/* Whether --unrelated has the value HF_OTHER_NAMESPACES. */
+bool hf_cli_excludes_other_namespaces(const struct hf_cli *cli);
 /* Warns about each --unrelated that matches neither a loaded root nor a YARN application. */
 void hf_cli_check_unrelated(const struct hf_cli *cli, const struct hf_roots *roots);
 /* The same loader, reduced to what a deletion in high-availability.storageDir needs

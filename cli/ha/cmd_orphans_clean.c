@@ -172,6 +172,8 @@ static int clean_anew(struct hf_orphans_command *c, const char *name, bool is_un
     if (!c->orphans->verdicts[index].orphan)
         return hf_cli_refuse(HF_CONFLICT, "the cluster is not orphaned (%s). Nothing was changed",
                              hf_verdict_name(c->orphans->verdicts[index].kind));
+    if (hf_orphans_check_namespace(c->orphans, index, &err) != HF_OK)
+        return hf_cli_refuse(HF_CONFLICT, "the cluster is kept: %s", err.text);
     const struct hf_evidence *evidence = c->orphans->evidences[index];
     struct hf_orphans_done done = hf_cli_plan_count(evidence);
     done.bytes = hf_cli_plan_bytes(evidence);
@@ -381,7 +383,9 @@ const struct hf_cli_command hf_command_orphans_clean = {
                .help = "delete the daemon's clusters on the plugin; add --kubernetes to search for "
                        "their owners"},
               {"standalone", .needs = "zookeeper holdfast"},
-              HF_CLI_UNRELATED_APPLICATION_RULE,
+              {"unrelated", .help = "confirm that the YARN application with this ID does not use "
+                                    "the cluster ID, or with " HF_OTHER_NAMESPACES
+                                    " that no owner is in an unreadable namespace (repeatable)"},
               {"all", .excludes = "CLUSTER",
                .help =
                    "delete every orphaned cluster in the namespace, or below the ZooKeeper root"},

@@ -271,8 +271,13 @@ int hf_cli_batch_cleaned(struct hf_cli *cli, const struct hf_orphans *orphans,
     if (cli->output == HF_CLI_JSON) {
         json_t *result = result_json(orphans, batch, &t, cli->opt.dry_run ? "planned" : "removed",
                                      json_object_size(ids) > 0 ? batch->id : NULL);
+        const struct hf_ev_failure *unlisted = hf_orphans_unlisted_kind(orphans);
         if (json_array_size(batch->unfinished) > 0)
             json_object_set(result, "unfinished", batch->unfinished);
+        if (unlisted != NULL || orphans->found.skipped[0] != '\0')
+            json_object_set_new(
+                result, "not_checked",
+                text_json(unlisted != NULL ? unlisted->why : orphans->found.skipped));
         return exit_code(
             cli, &t, hf_cli_end_json(cli, has_run ? hf_cli_space_json(result, &space) : result));
     }

@@ -56,6 +56,7 @@ static enum hf_status command_open(struct hf_orphans_command *c, struct hf_error
     s->are_named = cli->arg_count > 0;
     s->owner_namespaces = "";
     s->owner_kinds = cli->command->changes ? HF_OWNERS_FOR_DELETION : HF_OWNERS_FOR_REPORT;
+    s->excludes_other_namespaces = hf_cli_excludes_other_namespaces(cli);
     s->unrelated = cli->opt.unrelated.at;
     s->unrelated_count = cli->opt.unrelated.count;
     hf_cli_check_unrelated(cli, &(struct hf_roots){0});

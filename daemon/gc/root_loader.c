@@ -173,7 +173,7 @@ static void read_declared(const struct hf_config *config)
     const uint64_t started_at = hf_clock_now_ms();
     struct hf_roots all = {0};
 
-    hf_orphan_sources_add_roots(config, HF_WORKLOAD_ROOTS_IF_PERMITTED, &all);
+    hf_orphan_sources_add_roots(config, HF_WORKLOAD_ROOTS_ALL, &all);
     hf_roots_release(&declared);
     declared.incomplete = all.incomplete;
     for (size_t i = 0; i < all.count; i++) {

@@ -341,6 +341,8 @@ static bool plan_scanned(struct planner *p, size_t index)
         hf_batch_item_end(item, not_orphaned(verdict, "it is not orphaned", &item->why));
     else if (item != NULL && !is_old)
         skip(item, HF_CONFLICT, "it ran or changed more recently than --older-than allows");
+    else if (item != NULL && hf_orphans_check_namespace(p->orphans, index, &item->why) != HF_OK)
+        item->outcome = HF_BATCH_SKIPPED;
     return item != NULL;
 }
 

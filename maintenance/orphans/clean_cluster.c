@@ -255,7 +255,8 @@ enum hf_status hf_orphans_clean(struct hf_orphans *o, size_t index, struct hf_or
     if (!verdict->orphan)
         return hf_error_set(err, HF_CONFLICT, "%s is not orphaned: %s", evidence->cluster.id,
                             hf_verdict_sentence(verdict->kind));
-    if (hf_orphans_check_more_roots(&o->settings, err) != HF_OK)
+    if (hf_orphans_check_namespace(o, index, err) != HF_OK ||
+        hf_orphans_check_more_roots(&o->settings, err) != HF_OK)
         return err->status;
     return clean(o, evidence, &index, hf_orphans_manifest_head(o, index), done, err);
 }

@@ -163,9 +163,17 @@ static uint64_t sighting_alive_ms(const json_t *sightings, const struct hf_ev_cl
     return sighting_key(cluster, key) ? number_of(json_object_get(sightings, key), "alive_ms") : 0;
 }
 
-static bool sighting_write(json_t *sightings, const struct hf_ev_cluster *cluster,
+const json_t *hf_orphans_sighting(const struct hf_orphans *o, const struct hf_ev_cluster *cluster)
+{
+    char key[KEY_SIZE];
+
+    return sighting_key(cluster, key) ? json_object_get(o->sightings, key) : NULL;
+}
+
+static bool sighting_write(json_t *sightings, const struct hf_evidence *evidence,
                            const struct hf_verdict *verdict)
 {
+    const struct hf_ev_cluster *cluster = &evidence->cluster;
     const struct hf_sighting *sighting = &verdict->sighting;
     uint64_t alive_ms = verdict->living ? cluster->ended_ms : sighting_alive_ms(sightings, cluster);
     char key[KEY_SIZE];
@@ -174,14 +182,14 @@ static bool sighting_write(json_t *sightings, const struct hf_ev_cluster *cluste
 
     hf_hex_encode(sighting->still.bytes, HF_HASH_SIZE, still);
     hf_hex_encode(sighting->broken.bytes, HF_HASH_SIZE, broken);
-    return sighting_key(cluster, key) &&
-           json_object_set_new(
-               sightings, key,
-               json_pack("{s:I, s:s, s:I, s:s, s:I, s:I, s:I}", "still_ms",
-                         (json_int_t)sighting->still_ms, "still", still, "broken_ms",
-                         (json_int_t)sighting->broken_ms, "broken", broken, "last_ms",
-                         (json_int_t)sighting->last_ms, "alive_ms", (json_int_t)alive_ms, "seen_ms",
-                         (json_int_t)cluster->ended_ms)) == 0;
+    json_auto_t *next =
+        json_pack("{s:I, s:s, s:I, s:s, s:I, s:I, s:I}", "still_ms", (json_int_t)sighting->still_ms,
+                  "still", still, "broken_ms", (json_int_t)sighting->broken_ms, "broken", broken,
+                  "last_ms", (json_int_t)sighting->last_ms, "alive_ms", (json_int_t)alive_ms,
+                  "seen_ms", (json_int_t)cluster->ended_ms);
+    return next != NULL && sighting_key(cluster, key) &&
+           hf_owner_place_note(json_object_get(sightings, key), evidence, verdict, next) &&
+           json_object_set(sightings, key, next) == 0;
 }
 
 /* Loads the file once. If it cannot be read, all clusters count as seen for the first
@@ -794,7 +802,7 @@ static enum hf_status judge_one(struct hf_orphans *o, struct hf_evidence *eviden
         verdict->sighting.broken = before.broken;
         verdict->sighting.broken_ms = before.broken_ms;
     }
-    if (status != HF_OK || !sighting_write(o->sightings, &evidence->cluster, verdict))
+    if (status != HF_OK || !sighting_write(o->sightings, evidence, verdict))
         return hf_error_set(err, HF_NO_MEMORY, "out of memory while evaluating the clusters");
     return HF_OK;
 }

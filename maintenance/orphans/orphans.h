@@ -57,6 +57,8 @@ struct hf_orphans_settings {
     /* As in struct hf_flink_yarn. */
     const char *const *unrelated;
     size_t unrelated_count;
+    /* The user states that no owner is in a namespace that the credentials do not cover. */
+    bool excludes_other_namespaces;
     /* Not NULL: a scan of some namespaces looks for owners in all others too, or if that is forbidden, in the namespaces of this list. "" stands for the scanned ones. */
     const char *owner_namespaces;
     enum hf_owner_kinds owner_kinds;
@@ -186,6 +188,9 @@ void hf_orphans_name(const struct hf_ev_cluster *cluster, char out[HF_ORPHANS_NA
 /* Whether a cluster of the last scan has neither changed nor been seen running for this long. Always
  * true for 0, and otherwise false if the time of the last change is unknown. */
 bool hf_orphans_is_older(const struct hf_orphans *orphans, size_t index, uint64_t older_than_ms);
+/* HF_CONFLICT: an orphan of the last scan must be kept, because its owner may be in a namespace that was not read. */
+HF_MUST_USE enum hf_status hf_orphans_check_namespace(const struct hf_orphans *orphans,
+                                                      size_t index, struct hf_error *err);
 /* Searches for the owners of clusters without reading their HA metadata. `names` is an array (see
  * hf_orphans_name). Returns {name: reason} for each cluster that has an owner, and with
  * `includes_unknown` also for each that may have one. The caller's. NULL: no memory. */

@@ -14,6 +14,12 @@ const char *hf_orphans_zookeeper_root(const struct hf_orphans_settings *settings
 const char *hf_orphans_split(bool on_zookeeper, const char *name,
                              char out_namespace[HF_KUBE_NAMESPACE_MAX + 1]);
 const char *hf_orphans_first_reason(const struct hf_verdict *verdict);
+/* The stored record of the cluster's last scan, which is borrowed. NULL: there is none. */
+const json_t *hf_orphans_sighting(const struct hf_orphans *orphans,
+                                  const struct hf_ev_cluster *cluster);
+/* In owner_place.c: adds the place of the owner to a new sighting. `earlier` may be NULL. False: no memory. */
+bool hf_owner_place_note(const json_t *earlier, const struct hf_evidence *evidence,
+                         const struct hf_verdict *verdict, json_t *sighting);
 /* Whether the "store" of a manifest is the server that is open. */
 bool hf_orphans_is_store(const struct hf_orphans *orphans, bool on_zookeeper, const char *store);
 

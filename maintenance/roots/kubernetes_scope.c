@@ -80,6 +80,7 @@ void hf_kubernetes_scope_append(struct hf_kubernetes_scope *scope,
     scope->needed |= more->needed;
     scope->narrowed |= more->narrowed;
     scope->unread |= more->unread;
+    scope->needs_confirmation |= more->needs_confirmation;
     if (scope->namespaces[0] == '\0')
         memcpy(scope->namespaces, more->namespaces, sizeof scope->namespaces);
 }
@@ -101,6 +102,11 @@ void hf_kubernetes_scope_text(const struct hf_kubernetes_scope *scope, char out[
             used += (size_t)snprintf(out + used, HF_SCOPE_TEXT_SIZE - used, "%s %s\n", resources[i],
                                      (scope->narrowed & 1u << i) != 0 ? scope->namespaces : ALL);
     }
+}
+
+bool hf_kubernetes_scope_has_workloads(const char *recorded)
+{
+    return strstr(recorded, "\ndeployments ") != NULL;
 }
 
 bool hf_kubernetes_scope_lacks(const struct hf_kubernetes_scope *scope, const char *recorded,

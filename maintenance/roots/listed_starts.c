@@ -20,7 +20,7 @@ struct hf_listed_starts {
     char cleaned[HF_GC_FILES_PATH_MAX];
     /* NULL until they are asked for. The second is {name of a job's directory: {restore path in it: [index of a root]}}. */
     json_t *found, *by_directory;
-    /* The roots with `workload` whose job has no checkpoint. Those without a directory come first. */
+    /* The roots with `workload`, and the inaccessible job graphs, whose job has no checkpoint. Those without a directory come first. */
     struct unknown_start {
         const struct hf_root *root;
         struct hf_location directory;
@@ -315,6 +315,33 @@ static bool may_be_mistyped(const struct unknown_start *start, const char *uri)
             hf_uri_is_remote(start->directory.spelled));
 }
 
+static bool has_checkpoint(const struct hf_listed_starts *s, const struct hf_root *graph)
+{
+    for (const struct hf_root *root = s->roots.at; root < s->roots.at + s->roots.count; root++) {
+        if (has_snapshot(root) && hf_root_has_checkpoint(root) && root->state != HF_ROOT_DECLARED &&
+            hf_root_shares_job(graph, root))
+            return true;
+    }
+    return false;
+}
+
+/* A job graph on another team's storage, or on a volume that is not mounted here. Once the job has a checkpoint, the
+ * checkpoint's number protects its restore path (reference_index.c). */
+static bool is_inaccessible_start(const struct hf_listed_starts *s, struct hf_root_reader *r,
+                                  const struct hf_root *root)
+{
+    char uri[HF_GC_FILES_PATH_MAX];
+
+    if (root->kind != HF_ROOT_HANDLE || hf_root_has_checkpoint(root) || root->is_unrelated ||
+        has_checkpoint(s, root) || HF_MUTANT(inaccessible_graphs_keep_nothing))
+        return false;
+    const enum hf_root_outcome outcome = hf_root_read_handle(r, root, uri, &(uint64_t){0});
+    if (outcome != HF_ROOT_GONE || !hf_location_spell(HF_BYTES_OF_STRING(root->uri), uri))
+        return outcome == HF_ROOT_UNREACHABLE;
+    hf_location_parent(uri, uri);
+    return hf_root_is_vacant(r, uri);
+}
+
 /* False: no memory. */
 static bool find_unknown(struct hf_listed_starts *s)
 {
@@ -325,8 +352,9 @@ static bool find_unknown(struct hf_listed_starts *s)
                      : NULL;
     for (size_t i = 0; s->unknown != NULL && i < 2 * s->roots.count; i++) {
         const struct hf_root *root = &s->roots.at[i < s->roots.count ? i : i - s->roots.count];
-        if (root->workload[0] == '\0' || (root->lender[0] != '\0') != (i >= s->roots.count) ||
-            !may_wait(s, &reading.reader, root, ""))
+        if ((root->lender[0] != '\0') != (i >= s->roots.count) ||
+            !(root->workload[0] != '\0' ? may_wait(s, &reading.reader, root, "")
+                                        : is_inaccessible_start(s, &reading.reader, root)))
             continue;
         struct unknown_start *start = &s->unknown[s->unknown_count++];
         start->root = root;
@@ -371,7 +399,7 @@ void hf_listed_starts_other_workloads(const struct hf_listed_starts *s, char *ou
 
     out[0] = '\0';
     for (size_t i = 1; i < s->unknown_count && s->unknown[i].root->lender[0] == '\0'; i++) {
-        const char *name = s->unknown[i].root->workload;
+        const char *name = hf_text_or(s->unknown[i].root->workload, s->unknown[i].root->cluster);
         const size_t used = strlen(out);
         if (used + strlen(name) + COUNT_SIZE < size)
             snprintf(out + used, size - used, "%s%s", used > 0 ? ", " : "", name);

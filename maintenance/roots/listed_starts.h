@@ -22,12 +22,12 @@ void hf_listed_starts_cover(struct hf_listed_starts *starts, const char *uri);
 const json_t *hf_listed_starts_find(struct hf_listed_starts *starts);
 
 struct hf_unknown_start {
-    /* A root with `workload`, which is borrowed. NULL: there is none. */
+    /* A root with `workload`, or an inaccessible job graph. It is borrowed. NULL: there is none. */
     const struct hf_root *root;
     /* It matches only because its directory is empty, or may have another path on this host. */
     bool is_doubtful;
 };
-/* Finds a workload without a checkpoint that may start from a snapshot in the directory `uri`. Blocks. */
+/* Finds a workload or a job without a checkpoint that may start from a snapshot in the directory `uri`. Blocks. */
 struct hf_unknown_start hf_listed_starts_unknown(struct hf_listed_starts *starts, const char *uri);
 /* After that call, names the workloads besides the first that may start from any directory. "": there is none. */
 void hf_listed_starts_other_workloads(const struct hf_listed_starts *starts, char *out,

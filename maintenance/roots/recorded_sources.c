@@ -239,7 +239,8 @@ static enum hf_status check_record(struct hf_gc_files *files, const char *uri,
 /* A scope that cannot be read may be wider. */
 static enum hf_status check_scopes(struct hf_gc_files *files, const char *uri,
                                    const struct records *records,
-                                   const struct hf_kubernetes_scope *scope, struct hf_error *err)
+                                   const struct hf_kubernetes_scope *scope, bool *is_confirmed,
+                                   struct hf_error *err)
 {
     char path[HF_GC_FILES_PATH_MAX];
     char lacking[160] = "";
@@ -254,10 +255,12 @@ static enum hf_status check_scopes(struct hf_gc_files *files, const char *uri,
                                     : HF_TOO_LARGE;
         if (status == HF_OK)
             status = hf_files_read(files, path, &content, &why);
-        if (status == HF_OK && hf_buf_append_u8(&content, 0))
+        if (status == HF_OK && hf_buf_append_u8(&content, 0)) {
             hf_kubernetes_scope_lacks(scope, (const char *)content.data, lacking, sizeof lacking);
-        else if (status != HF_NOT_FOUND)
+            *is_confirmed |= hf_kubernetes_scope_has_workloads((const char *)content.data);
+        } else if (status != HF_NOT_FOUND) {
             snprintf(lacking, sizeof lacking, "a scope whose record cannot be read");
+        }
     }
     if (lacking[0] == '\0' || HF_MUTANT(recorded_sources_are_ignored))
         return HF_OK;
@@ -276,6 +279,10 @@ enum hf_status hf_recorded_sources_check(struct hf_gc_files *files, const char *
     const size_t whole = strlen(directory);
     /* A record can only keep files, so it also counts outside a cluster's directories. */
     const struct hf_confinement *confinement = hf_confinement_set(NULL);
+    const struct hf_kubernetes_scope *scope = &services->kubernetes;
+    bool is_confirmed = !includes_parents || !scope->needs_confirmation ||
+                        !hf_kubernetes_scope_is_partial(scope, NULL) ||
+                        HF_MUTANT(other_namespaces_need_no_confirmation);
     enum hf_status status = HF_OK;
 
     for (size_t size = includes_parents ? 0 : whole; status == HF_OK && size <= whole; size++) {
@@ -293,10 +300,18 @@ enum hf_status hf_recorded_sources_check(struct hf_gc_files *files, const char *
                                       services, err);
         }
         if (status == HF_OK)
-            status = check_scopes(files, uri, &records, &services->kubernetes, err);
+            status = check_scopes(files, uri, &records, scope, &is_confirmed, err);
     }
     hf_confinement_set(confinement);
-    return status;
+    if (status != HF_OK || is_confirmed)
+        return status;
+    return hf_error_set(err, HF_UNAVAILABLE,
+                        "not checked: the credentials cover only the namespace %.64s, and a "
+                        "stopped job in another one may need "
+                        "a snapshot here. Use credentials for all namespaces. If no job of another "
+                        "namespace uses this directory, "
+                        "add --unrelated " HF_OTHER_NAMESPACES,
+                        scope->namespaces);
 }
 
 size_t hf_recorded_root_size(struct hf_gc_files *files, const char *path)

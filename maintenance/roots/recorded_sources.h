@@ -17,7 +17,9 @@ HF_MUST_USE enum hf_status hf_recorded_sources_add(struct hf_gc_files *files, co
                                                    struct hf_error *err);
 
 /* HF_CONFLICT: the directory, or with `includes_parents` one above it, has a source or scope that
- * `services` lacks. `uri` is any URI on `files`. A parent that may not be read is skipped. */
+ * `services` lacks. `uri` is any URI on `files`. A parent that may not be read is skipped.
+ * HF_UNAVAILABLE, only with `includes_parents`: a partial scope needs the user's confirmation, and no record shows
+ * that an earlier retention has run with it. */
 HF_MUST_USE enum hf_status hf_recorded_sources_check(struct hf_gc_files *files, const char *uri,
                                                      const char *directory, bool includes_parents,
                                                      const struct hf_services *services,

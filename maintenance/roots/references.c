@@ -255,7 +255,7 @@ static void settle(struct hf_root_reader *r, struct job *job, const struct item 
         (root->state == HF_ROOT_DECLARED || is_job_graph(root)))
         return;
     struct hf_root unknown = *root;
-    /* Otherwise one storageDir that is absent here would prevent the deletion of any checkpoint. */
+    /* Otherwise one storageDir that is absent here would prevent all discards. listed_starts.c keeps the snapshots. */
     if (is_job_graph(root) && item->outcome == HF_ROOT_UNREACHABLE) {
         unknown.state = HF_ROOT_DECLARED;
         hf_reference_index_add_not_checked(r->index, root, "its job graph is not accessible here");

@@ -236,12 +236,19 @@ bool hf_stored_roots_unknown_start(const struct hf_stored_roots *stored, const c
 {
     const struct hf_unknown_start start = hf_listed_starts_unknown(stored->listed, uri);
     char directory[120];
+    char job[120];
     char cause[HF_ERROR_TEXT_MAX];
 
     if (start.root == NULL)
         return false;
     hf_text_show(start.root->lender, directory, sizeof directory);
-    if (start.root->lender[0] == '\0')
+    if (start.root->workload[0] == '\0')
+        snprintf(
+            cause, sizeof cause,
+            "has no checkpoint and may start from any snapshot, because its job graph is not "
+            "accessible here. "
+            "Mount or configure its high-availability.storageDir, wait for its first checkpoint");
+    else if (start.root->lender[0] == '\0')
         snprintf(
             cause, sizeof cause,
             "may start from any snapshot, because only its pod can determine its restore path. "
@@ -256,8 +263,10 @@ bool hf_stored_roots_unknown_start(const struct hf_stored_roots *stored, const c
                  "may start from a snapshot in %s. To release those, change its "
                  "annotation " HF_RESTORE_PATH_ANNOTATION,
                  directory);
+    snprintf(job, sizeof job, "the job %.32s of cluster %.64s", start.root->job,
+             start.root->cluster);
     snprintf(out->text, sizeof out->text, "%.120s %.250s, or add --unrelated %.110s",
-             start.root->workload, cause, hf_root_unrelated_name(start.root));
+             hf_text_or(start.root->workload, job), cause, hf_root_unrelated_name(start.root));
     out->submitted_ms = UINT64_MAX;
     out->is_of_workload = true;
     return true;

@@ -857,8 +857,8 @@ static void owners_list_elsewhere(struct observer *o, const char *namespaces)
         o->namespace_ = NULL;
         if (owners_list(o, &kind, true) != o->forbidden)
             continue;
-        if (i == 0)
-            note_skipped(o, "owners in other namespaces", "no permission");
+        o->out->lacks_namespaces = true;
+        note_skipped(o, "owners in other namespaces", "no permission");
         if (strchr(namespaces, ',') == NULL)
             continue;
         o->namespace_ = namespace_;

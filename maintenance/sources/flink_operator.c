@@ -205,7 +205,7 @@ static void add_job(const struct listing *l, const char *id, const json_t *spec,
  * workloads deletes no snapshot, and the search of the storage protects the shared files. */
 static void add_gap(const struct listing *l, const char *what, const char *why)
 {
-    if (l->workloads != HF_WORKLOAD_ROOTS_NONE && l->workloads != HF_WORKLOAD_ROOTS_IF_PERMITTED)
+    if (l->workloads != HF_WORKLOAD_ROOTS_NONE)
         hf_roots_fail(l->roots, HF_UNAVAILABLE,
                       "not checked: %s (%s). A stopped job may need a checkpoint or savepoint that "
                       "is named there; use credentials that may read them",

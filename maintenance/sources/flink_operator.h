@@ -12,8 +12,6 @@ enum hf_workload_roots {
     HF_WORKLOAD_ROOTS_NONE,
     HF_WORKLOAD_ROOTS_IN_MIRRORS,
     HF_WORKLOAD_ROOTS_ALL,
-    /* The same, but a missing permission is only added to not_checked. */
-    HF_WORKLOAD_ROOTS_IF_PERMITTED,
 };
 
 /* Adds the restore paths, checkpoint directories and JAR directories of all FlinkDeployments,

@@ -116,6 +116,7 @@ enum hf_status hf_observation_take(struct hf_observation *o, struct hf_observati
     }
     o->requests += from->requests;
     o->items += from->items;
+    o->lacks_namespaces |= from->lacks_namespaces;
     const size_t used = strlen(o->skipped);
     if (strstr(o->skipped, from->skipped) == NULL)
         snprintf(o->skipped + used, sizeof o->skipped - used, "%s%s", used > 0 ? "; " : "",

@@ -15,6 +15,7 @@ struct hf_observation {
     uint64_t requests;         /* sent to gather it */
     uint64_t items;            /* objects or znodes that were read */
     bool lacks_zookeeper_root; /* the znode does not exist */
+    bool lacks_namespaces;     /* owners in other namespaces may not be listed */
     /* The first place that may contain clusters or their owners and was not searched, with the cause; or "". */
     char skipped[HF_ERROR_TEXT_MAX / 2];
 };

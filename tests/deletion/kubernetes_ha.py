@@ -2,6 +2,7 @@
 from __future__ import annotations
 
 import base64
+import datetime
 import json
 import re
 from typing import Any
@@ -159,6 +160,12 @@ class KubernetesHa(FlinkHaStore):
                                            "spec": {"replicas": replicas, "template": template}, "status": {"replicas": replicas, "readyReplicas": replicas}})
         if replicas:
             self._edit(cluster, "cluster", {})  # the leader renews its lease
+
+    def renew_lease(self, cluster: str, now_ms: int) -> None:
+        time = datetime.datetime.fromtimestamp(now_ms / 1000, datetime.UTC).strftime("%Y-%m-%dT%H:%M:%S.%fZ")
+        lease = {"holderIdentity": "1b4e28ba-2fa1-41d2-883f-0016d3cca427", "leaseDuration": "PT15S", "acquireTime": time, "renewTime": time, "leaderTransitions": 0}
+        self._edit(cluster, "cluster", {})
+        self.config_maps(cluster)[f"{cluster}-cluster-config-map"]["metadata"]["annotations"] = {"control-plane.alpha.kubernetes.io/leader": json.dumps(lease)}
 
     def add_workload(self, plural: str, name: str, container: Resource, volumes: tuple[Resource, ...] = ()) -> None:
         """Written by hand, and scaled to zero."""

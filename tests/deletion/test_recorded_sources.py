@@ -156,7 +156,7 @@ class OneJob(Sources):
 
 
 class KubernetesScope(Sources):
-    TEAM = "--kubernetes", "-n", "default", "--apply"
+    TEAM = "--kubernetes", "-n", "default", "--unrelated", "other-namespaces", "--apply"
 
     def setUp(self):
         super().setUp()

@@ -252,7 +252,7 @@ class Needs(Retention):
         self.addCleanup(self.kubernetes.api.namespaced_only.clear)
         self.assertEqual(self.retain("--savepoints-older-than", "30d", "--kubernetes", "-A", "--apply").code, 8)
         self.assert_intact(unnamed)
-        self.assertIn("deployments outside", self.retain("--savepoints-older-than", "30d", "--kubernetes", "-n", "default", "--apply").output)
+        self.assertIn("deployments outside", self.retain("--savepoints-older-than", "30d", "--kubernetes", "-n", "default", "--apply", "--unrelated", "other-namespaces").output)
         self.assert_intact(named)
         self.assert_deleted(unnamed)
 

@@ -172,7 +172,7 @@ class WorkloadPaths(WithRenamedPaths):
         self.workload(["standalone-job", "-s", used], "replicasets")
         self.kubernetes.api.namespaced_only.add("replicasets")
         self.addCleanup(self.kubernetes.api.namespaced_only.clear)
-        result = self.prepare("gc", "run", "--folder", self.storage.root, "--savepoints-older-than", "30d", "--holdfast", "--kubernetes", "--apply", "--yes")
+        result = self.prepare("gc", "run", "--folder", self.storage.root, "--savepoints-older-than", "30d", "--holdfast", "--kubernetes", "--apply", "--yes", "--unrelated", "other-namespaces")
         self.assertIn("replicasets outside namespace default", result.output)
         self.assert_intact(used)
 
@@ -353,17 +353,8 @@ class WorkloadPaths(WithRenamedPaths):
             self.holdfast("checkpoints", "mirror", self.uri(self.cp2), f"file:{self.storage.root}/mirror", "--keep", "1", *self.kubernetes.options)
         self.assertEqual(len(list(Path(self.storage.root, "mirror").rglob("_metadata"))), 2, self.explain(""))
 
-    def test_a_permanent_sweep_only_warns_without_the_permission_for_workloads(self):
-        leaked = self.state_file(f"{self.cp1}/{JOB_A}/shared")
-        self.checkpoint(f"{self.cp1}/{JOB_A}", 1)
-        self.clock.advance(wall=40 * DAY)
-        self.forbid("cronjobs")
-        result = self.prepare("gc", "run", f"{self.cp1}/{JOB_A}", "--ended", "--holdfast", *self.kubernetes.options, "--apply", "--yes", "--delete")
-        self.assertRegex(result.output, "not checked: .*cronjobs")
-        self.assert_deleted(leaked)
-
     def test_the_daemons_purge_keeps_the_shared_files_of_a_workloads_trashed_checkpoint(self):
-        for is_renamed, is_awaited in (False, True), (True, True), (False, False):
+        for is_renamed, is_awaited, is_forbidden in (False, True, False), (True, True, False), (False, False, False), (False, True, True):
             self.sandbox.reset({"orphans.kubernetes": "true", "orphans.kubernetes.kubeconfig": self.sandbox.kubeconfig, "orphans.watch": "false", "orphans.interval": "1d",
                                 "gc.policy": "clean", "gc.interval": "1h"})
             home = f"{self.cp1}/{JOB_A}"
@@ -376,6 +367,8 @@ class WorkloadPaths(WithRenamedPaths):
             self.assert_deleted(shared)
             if is_awaited:
                 os.makedirs(path := f"{self.sandbox.work}/pod/restore")
-                self.workload(["standalone-job", "-s", path if is_renamed else checkpoint])
+                self.workload(["standalone-job", "-s", path if is_renamed else checkpoint], "daemonsets")
+            if is_forbidden:
+                self.forbid("daemonsets")
             self.sweep_after(8 * DAY)
             self.assertEqual(len(list(Path(self.storage.root).rglob(os.path.basename(shared)))), is_awaited, self.explain(f"{is_renamed}, {is_awaited}"))
