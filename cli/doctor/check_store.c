@@ -151,8 +151,11 @@ static void try_store(struct hf_doctor *d)
         remove_trials(hf_trial_folder(d->config));
     const struct hf_trial_result *opened = &trial->steps[HF_TRIAL_OPEN];
     if (opened->status != HF_OK)
-        hf_doctor_fail(d, "store.open", "correct the setting named in the error", "%s",
-                       opened->error.text);
+        hf_doctor_fail(d, "store.open",
+                       opened->status == HF_CORRUPT ? "restore the objects or a backup; see 'Data "
+                                                      "corruption' in docs/operations/README.md"
+                                                    : "correct the setting named in the error",
+                       "%s", opened->error.text);
     else if (trial->moved.status != HF_OK)
         hf_doctor_fail(d, "store.open", "set `store` to the new store", "%s", trial->moved.text);
     else
