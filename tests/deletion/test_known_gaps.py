@@ -115,12 +115,12 @@ class MissingPermissions(WithRestrictions):
         jar = self.jar("blue", f"job_{JOB_A}")
         self.clock.advance(wall=2 * DAY)
         for plural in "deployments", "daemonsets":
-            self.api.forbidden_plurals = {plural}
+            self.api.forbidden_plurals.add(plural)
             for statement in ("--sole",), ("--ended-cluster", "blue"):
                 result = self.holdfast("gc", "run", "--ha-folder", self.storage.ha_directory, *TEAM, *statement, "--apply", "--yes")
                 self.check(result.code == 8 and plural in result.output, "no refusal")
                 self.assert_exist(jar)
-        self.api.forbidden_plurals.clear()
+            self.api.forbidden_plurals.clear()
         self.api.namespaced_only.add("deployments")
         self.prepare("gc", "run", "--ha-folder", self.storage.ha_directory, *TEAM, "--ended-cluster", "blue", "--apply", "--yes")
         self.assert_deleted(jar)
