@@ -308,6 +308,11 @@ static enum hf_status read_sources(struct finding *f, struct hf_storage_dir_sett
     struct hf_roots roots = {0};
 
     settings->partial = settings->looked && hf_cli_ha_files_load(f->cli, &roots);
+    if (settings->partial && settings->ended != NULL && !settings->sole)
+        hf_cli_warn(
+            "--ended-cluster deletes no file that a cluster in an unread place may reference. Use "
+            "credentials for "
+            "all namespaces, or add --sole if no such cluster uses any part of this directory");
     settings->lists_objects = roots.objects == HF_OBJECTS_LISTED;
     settings->omits_objects = roots.objects == HF_OBJECTS_OMITTED;
     settings->gaps = roots.services.gaps;

@@ -360,6 +360,8 @@ int hf_gc_plan_tree(struct hf_cli *cli, const char *uri)
                 hf_cli_survey_check_order(t.survey, t.survey->directories[i]);
         }
         (void)report_gaps(&t); /* as for one job, an obstacle does not fail a plan */
+        if (t.planned.files > 0 && hf_retention_check_sources(t.survey, &err) != HF_OK)
+            hf_cli_warn("`gc run` would refuse this plan: %s", err.text);
     }
     tree_close(&t);
     return status == HF_OK ? code : hf_cli_end(status, &err);

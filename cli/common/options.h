@@ -88,7 +88,7 @@ enum hf_cli_option_class {
     X(unclaimed, "unclaimed", 0, FLAG, OWN, NULL, \
       "confirm that no job has claimed the shared files that are kept as MAYBE_CLAIMED, or waits to start from an expired snapshot") \
     X(unrelated, "unrelated", 0, LIST, OWN, "CLUSTER", \
-      "confirm that the unreadable checkpoints or the unknown restore path of this NAMESPACE/CLUSTER or NAMESPACE/*, or the unreadable other-namespaces, do not use the files (repeatable)") \
+      "confirm that the unreadable checkpoints or the unknown restore path of this NAMESPACE/CLUSTER or NAMESPACE/*, an unreadable DIR, or the unreadable other-namespaces do not use the files (repeatable)") \
     X(config, "config", 0, TEXT, OWN, "FILE", \
       "holdfastd configuration file that provides storage addresses and credentials") \
     X(state_dir, "state-dir", 0, TEXT, OWN, "DIR", \

@@ -12,6 +12,7 @@
 #include "cli/common/settings.h"
 #include "loop/clock.h"
 #include "maintenance/roots/hidden_clusters.h"
+#include "maintenance/roots/locations.h"
 #include "maintenance/sources/ha_roots.h"
 #include "maintenance/sources/yarn_starts.h"
 
@@ -167,12 +168,24 @@ static bool is_selected(const struct hf_root *root, const char *value)
            (size > 0 && strcmp(value + size, "/*") == 0 && strncmp(name, value, size + 1) == 0);
 }
 
+static bool is_directory(const char *value)
+{
+    return value[0] == '/' || strstr(value, ":/") != NULL;
+}
+
 static void mark_unrelated(const struct hf_cli *cli, struct hf_roots *roots)
 {
     roots->services.kubernetes.needs_confirmation =
-        workload_roots(cli) == HF_WORKLOAD_ROOTS_ALL && !hf_cli_excludes_other_namespaces(cli);
-    for (size_t k = 0; k < cli->opt.unrelated.count; k++)
+        workload_roots(cli) != HF_WORKLOAD_ROOTS_NONE && !hf_cli_excludes_other_namespaces(cli);
+    for (size_t k = 0; k < cli->opt.unrelated.count; k++) {
+        struct hf_location directory;
         hf_services_add_unrelated(&roots->services, cli->opt.unrelated.at[k]);
+        if (is_directory(cli->opt.unrelated.at[k]) &&
+            hf_location_init(&directory, cli->opt.unrelated.at[k])) {
+            hf_services_add_unrelated_directory(&roots->services, directory.resolved);
+            hf_location_release(&directory);
+        }
+    }
     for (size_t i = 0; i < roots->count; i++) {
         struct hf_root *root = &roots->at[i];
         for (size_t k = 0; root->cluster[0] != '\0' && k < cli->opt.unrelated.count; k++)
@@ -209,7 +222,8 @@ void hf_cli_check_unrelated(const struct hf_cli *cli, const struct hf_roots *roo
             if (!hf_cli_stock_ha_is_source(cli) &&
                 cli->command->context_sources != HF_SOURCES_OF_ORPHANS)
                 hf_cli_warn("--unrelated %s has no effect without --kubernetes", cluster);
-        } else if (i == roots->count && !is_active_application(cli, cluster))
+        } else if (i == roots->count && !is_directory(cluster) &&
+                   !is_active_application(cli, cluster))
             hf_cli_warn(
                 "--unrelated %s has no effect: no source lists a job of that cluster. Use "
                 "NAMESPACE/CLUSTER, the cluster ID on ZooKeeper, or the ID of a YARN application "

@@ -48,18 +48,20 @@ static void add_pin(void *arg, const char *job_folder, uint64_t id, enum hf_pin_
                                                       .is_checkpoint_zero = id == 0});
 }
 
-/* A run compares the sources before its confirmation, and a purge compares them here. */
+/* A run compares the sources before its confirmation. A purge and a mirror compare them here. */
 static enum hf_status check_sources(const struct hf_recheck *r, const struct hf_roots *roots,
                                     struct hf_error *err)
 {
     char directory[HF_GC_FILES_PATH_MAX];
 
-    if (!r->is_for_trash || roots->incomplete.status != HF_OK)
+    if (!(r->is_for_trash || r->searches_storage) || roots->incomplete.status != HF_OK)
         return HF_OK;
     snprintf(directory, sizeof directory, "%s", r->store->home);
     *strrchr(directory, '/') = '\0';
-    return hf_recorded_sources_check(r->store->files, r->uri, directory, true, &roots->services,
-                                     err);
+    return hf_recorded_sources_check(
+        r->store->files, r->uri,
+        r->is_for_trash || r->directory_count == 0 ? directory : r->directories[0], true,
+        &roots->services, err);
 }
 
 static enum hf_status load_roots(void *arg, struct hf_roots *out, struct hf_error *err)

@@ -306,11 +306,12 @@ enum hf_status hf_recorded_sources_check(struct hf_gc_files *files, const char *
     if (status != HF_OK || is_confirmed)
         return status;
     return hf_error_set(err, HF_UNAVAILABLE,
-                        "not checked: the credentials cover only the namespace %.64s, and a "
-                        "stopped job in another one may need "
+                        "not checked: the credentials do not cover all resources outside the "
+                        "namespace %.64s, and a stopped job there may need "
                         "a snapshot here. Use credentials for all namespaces. If no job of another "
                         "namespace uses this directory, "
-                        "add --unrelated " HF_OTHER_NAMESPACES,
+                        "add --unrelated " HF_OTHER_NAMESPACES
+                        "; `prune` and `gc run --folder` record that for later commands",
                         scope->namespaces);
 }
 

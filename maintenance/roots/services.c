@@ -318,6 +318,28 @@ void hf_services_add_unrelated(struct hf_services *services, const char *name)
         add_line(services->unrelated, HF_BYTES_OF_STRING(name));
 }
 
+void hf_services_add_unrelated_directory(struct hf_services *services, const char *uri)
+{
+    char line[HF_SERVICE_IDENTITY_SIZE];
+
+    if (snprintf(line, sizeof line, "directory %s", uri) < (int)sizeof line)
+        add_line(services->unrelated, HF_BYTES_OF_STRING(line));
+}
+
+bool hf_services_is_unrelated_directory(const struct hf_services *services, const char *uri)
+{
+    const size_t key = strlen("directory ");
+    const char *text = services->unrelated;
+
+    for (struct hf_bytes line; next_line(&text, "directory ", &line);) {
+        const size_t size = line.size - key;
+        if (strncmp(uri, (const char *)line.data + key, size) == 0 &&
+            (uri[size] == '\0' || uri[size] == '/'))
+            return true;
+    }
+    return false;
+}
+
 bool hf_services_is_unrelated(const struct hf_services *services, const char *cluster)
 {
     const char *text = services->unrelated;

@@ -52,7 +52,8 @@ struct hf_services {
     bool needs_yarn;
     /* A daemon has a ResourceManager, or the history of a cluster on YARN. */
     bool knows_yarn;
-    /* One line for each YARN application that the user has declared unrelated. A final '*' matches any suffix. */
+    /* One line for each YARN application that the user has declared unrelated. A final '*' matches any suffix.
+     * A line "directory URI" does the same for a directory that may not be read. */
     char unrelated[HF_SERVICE_IDENTITY_SIZE];
 };
 
@@ -96,6 +97,9 @@ void hf_services_missing_line(const struct hf_services *services, enum hf_servic
 /* Ignores a name that is not that of a YARN application, or that does not fit. */
 void hf_services_add_unrelated(struct hf_services *services, const char *name);
 bool hf_services_is_unrelated(const struct hf_services *services, const char *cluster);
+/* `uri` is resolved (locations.h). The second function also matches the directories below it. */
+void hf_services_add_unrelated_directory(struct hf_services *services, const char *uri);
+bool hf_services_is_unrelated_directory(const struct hf_services *services, const char *uri);
 /* Whether the run must stop at any evidence that YARN is in use, because it has no ResourceManager. */
 bool hf_services_lack_yarn(const struct hf_services *services);
 /* Returns HF_UNAVAILABLE. `evidence` is a path that shows the use of YARN, or NULL if a source does. */

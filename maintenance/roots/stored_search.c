@@ -193,6 +193,29 @@ static enum hf_status note_unfollowed(struct hf_stored_roots *stored, const stru
     return json_object_set_nocheck(stored->unfollowed, note->job, text) == 0 ? HF_OK : HF_NO_MEMORY;
 }
 
+/* Whether the user has named a storage root above the directory, so that Flink's jobs are to be expected there. */
+static bool is_below_named_root(const struct searching *s, const char *uri)
+{
+    const char *name = hf_location_name(uri);
+    bool is_below = false;
+    const char *root;
+    json_t *is_named;
+
+    if (name[0] == '.' || strcmp(name, "lost+found") == 0 ||
+        hf_services_is_unrelated_directory(&s->stored->services, uri) ||
+        HF_MUTANT(named_roots_may_be_closed))
+        return false;
+    json_object_foreach(s->stored->known, root, is_named)
+    {
+        struct hf_location location;
+        if (is_below || !json_is_true(is_named))
+            continue;
+        is_below = !hf_location_init(&location, root) || hf_path_is_below(uri, location.resolved);
+        hf_location_release(&location);
+    }
+    return is_below;
+}
+
 static enum hf_status on_failure(void *arg, const char *directory, const struct hf_error *why)
 {
     struct searching *s = arg;
@@ -208,6 +231,13 @@ static enum hf_status on_failure(void *arg, const char *directory, const struct 
         s->denial = *why;
     } else if (json_is_true(json_object_get(s->stored->known, uri))) {
         hf_stored_note_unread(s->stored, uri, why);
+    } else if (hf_storage_is_denial(why) && is_below_named_root(s, uri)) {
+        struct hf_error closed;
+        hf_error_set(&closed, HF_UNAVAILABLE,
+                     "%.200s (if no job there uses these files, pass --unrelated %.200s, or name a "
+                     "narrower storage root)",
+                     why->text, uri);
+        hf_stored_note_unread(s->stored, uri, &closed);
     } else {
         hf_stored_note_hidden_ha(s->stored, uri, why);
     }

@@ -217,7 +217,10 @@ static void add_gap(const struct listing *l, const char *what, const char *why)
 static void narrow(const struct listing *l, const char *why)
 {
     hf_kubernetes_scope_add(&l->roots->services.kubernetes, l->resource, l->fallback);
-    hf_roots_not_checked(l->roots, "%s outside namespace %s (%s)", l->resource, l->fallback, why);
+    /* Otherwise the whole of the other namespaces is already reported. */
+    if (!hf_kubernetes_scope_is_partial(&l->roots->services.kubernetes, "configmaps"))
+        hf_roots_not_checked(l->roots, "%s outside namespace %s (%s)", l->resource, l->fallback,
+                             why);
 }
 
 /* Credentials can list the workloads of all namespaces, but read only their own ConfigMaps. */

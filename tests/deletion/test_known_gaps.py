@@ -1,13 +1,15 @@
 """A cleanup that knows of a place that it cannot read keeps what a job there may need, until the user excludes that place."""
 import os
 import uuid
+from pathlib import Path
 
 from tests.deletion import flink_format
 from tests.deletion.clock import DAY, HOUR
 from tests.deletion.ha_store import GRAPH
 from tests.deletion.scenario import JOB_A, JOB_B
-from tests.deletion.test_evidence import JOB_C, MONTH
+from tests.deletion.test_evidence import JOB_C, MONTH, Evidence
 from tests.deletion.test_renamed_paths import WithRenamedPaths
+from tests.lib.loopback_http import Response
 
 TEAM = "--kubernetes", "-n", "default"
 OTHERS = "--unrelated", "other-namespaces"
@@ -60,6 +62,28 @@ class OtherNamespaces(WithRestrictions):
         self.kubernetes.add_workload("deployments", "orders", {"args": ["sh", "-c", 'standalone-job.sh -s "$(cat /secret/path)"']})
         self.retain_as_team(self.cp1, *OTHERS)
         self.assert_intact(checkpoint)
+
+    def test_a_plan_says_that_its_run_would_be_refused(self):
+        self.awaited()
+        plans = (self.prepare("gc", "plan", "--folder", self.cp1, *MONTH, *TEAM, *more).output for more in ((), OTHERS))
+        self.assertEqual([" ".join(OTHERS) in plan for plan in plans], [True, False], self.explain(""))
+
+    def mirror(self, number, *options):
+        """Returns the exit code and the number of restore points."""
+        self.checkpoint(f"{self.cp2}/{JOB_A}", number)
+        self.clock.advance(wall=DAY)
+        result = self.holdfast("checkpoints", "mirror", self.uri(self.cp2), f"file:{self.storage.root}/mirror", "--keep", "1", *options)
+        return result.code, len(list(Path(self.storage.root, "mirror").rglob("_metadata")))
+
+    def test_a_mirror_copies_but_expires_nothing_without_the_confirmation(self):
+        self.api.namespaced_only.add("deployments")
+        self.assertEqual([self.mirror(1, *TEAM), self.mirror(2, *TEAM), self.mirror(3, *TEAM, *OTHERS)], [(0, 1), (8, 2), (0, 1)], self.explain(""))
+
+    def test_a_mirror_expires_nothing_without_a_source_that_its_storage_has_recorded(self):
+        self.mirror(1)
+        self.prepare("gc", "run", "--folder", self.storage.root, *self.kubernetes.options, "--apply", "--yes")
+        code, points = self.mirror(2)
+        self.assertEqual((code != 0, points, self.mirror(3, *self.kubernetes.options)), (True, 2, (0, 1)), self.explain(""))
 
     def test_a_purge_needs_the_confirmation_too(self):
         checkpoint = self.awaited()
@@ -171,3 +195,18 @@ class InaccessibleJobGraphs(WithRestrictions):
             self.holdfast("checkpoints", "delete", checkpoint, "--ended", "--holdfast", *self.kubernetes.options, *self.zookeeper.options, "--apply", "--yes",
                           *(("--unrelated", name) if name else ()))
             self.assert_deleted(checkpoint + "/_metadata")
+
+
+class ClosedDirectories(Evidence):
+    def test_one_below_a_named_storage_root_keeps_shared_files(self):
+        self.reset(in_bucket=True)
+        lent, team = self.lender(self.cp1), self.uri(self.cp2)
+        self.checkpoint(f"{self.cp2}/{JOB_B}", 3, [lent])
+        denial = Response(403, b"<Error><Code>AccessDenied</Code></Error>")
+        self.sandbox.bucket.server.before_request = lambda request: denial if f"/{JOB_B}/" in request.path else None
+        root = "--storage", self.uri(self.storage.root)
+        for result in self.sweep(self.cp1, *root), self.sweep(self.cp1, *root, "--unrelated", team[:-1]), self.retain(self.cp1, "--no-ha", *root):
+            self.check(result.code == 8 and f"--unrelated {team}" in result.output, "no refusal")
+            self.assert_exist(lent)
+        self.assertEqual(self.retain(self.cp1, "--no-ha", *root, "--unrelated", team + "/", "--unclaimed").code, 0, self.explain(""))
+        self.assert_deleted(lent)
