@@ -15,6 +15,7 @@
 #include "base/log.h"
 #include "base/mutant.h"
 #include "loop/clock.h"
+#include "store/marker.h"
 #include "store/moved.h"
 
 #include <stdio.h>
@@ -129,13 +130,12 @@ static void copy_mark_read(struct hf_blob_req *req, enum hf_status status)
     }
     s->id = s->log_id;
     status = status == HF_OK && !HF_MUTANT(copy_has_the_id_of_its_source)
-                 ? hf_store_meta_decode(hf_buf_bytes(&req->data), &s->id, &s->made_ms, &err)
+                 ? hf_marker_check_copy(s->url, hf_buf_bytes(&req->data), &s->id, &s->made_ms, &err)
                  : HF_OK;
     if (status == HF_OK)
         hf_blob_read(s->blob, &s->req, HF_MOVED_NAME, 0, 0, HF_MOVED_SIZE_MAX, moved_read);
     else
-        start_failed(s, status, "%s in %s: %s; nothing was changed. " HF_STORE_COPY_META_ADVICE,
-                     HF_STORE_COPY_META_NAME, s->url, err.text);
+        start_failed(s, status, "%s", err.text);
 }
 
 /* Whichever replica wrote the mark, it is read next. */
@@ -170,11 +170,9 @@ static void all_listed(struct hf_blob_req *req, enum hf_status status)
         s->looked_again = true;
         start_read(s);
     } else if (req->entry_count > 0) {
-        start_failed(
-            s, HF_FOREIGN,
-            "%s is not empty (for example '%.200s') and has no %s: it is not a Holdfast store, or "
-            "its marker was lost; use an empty directory, or restore the marker from a backup",
-            s->url, req->entries[0].name, HF_STORE_META_NAME);
+        struct hf_error err;
+        status = hf_marker_missing_error(s->url, req->entries[0].name, &err);
+        start_failed(s, status, "%s", err.text);
     } else if (!s->may_create) {
         start_failed(s, HF_NOT_FOUND, HF_STORE_MISSING, s->url);
     } else {
@@ -202,12 +200,9 @@ static void mark_read(struct hf_blob_req *req, enum hf_status status)
         start_failed(s, status, "%s", req->error.text);
         return;
     }
-    status = hf_store_meta_decode(hf_buf_bytes(&req->data), &s->log_id, &s->made_ms, &err);
+    status = hf_marker_check(s->url, hf_buf_bytes(&req->data), &s->log_id, &s->made_ms, &err);
     if (status != HF_OK) {
-        start_failed(s, status,
-                     "%s in %s: %s; nothing was changed. Use another directory, restore this "
-                     "object from a backup, or run the version that wrote it",
-                     HF_STORE_META_NAME, s->url, err.text);
+        start_failed(s, status, "%s", err.text);
         return;
     }
     s->guard = hf_blob_guard_new(s->blob, hf_buf_bytes(&req->data));

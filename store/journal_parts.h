@@ -126,6 +126,7 @@ struct hf_journal {
      * not to have moved: see takeover_suspect(). */
     struct hf_error damage;
     char damaged[HF_LOG_NAME_SIZE];
+    bool damage_is_hole; /* that object is missing */
 
     /* the history so far */
     struct hf_position position; /* of the last confirmed record */

@@ -19,8 +19,7 @@
 #define EPOCH_KEY "/meta/epoch"
 #define REMEDY                                                                                     \
     "; nothing was changed. Restore this object from a backup of the store. If you can afford to " \
-    "lose "                                                                                        \
-    "all later changes, see docs/operations/README.md, 'Corrupt store'"
+    "lose all later changes, see docs/operations/README.md"
 
 static void replay_go_on(struct hf_journal *j);
 static void epoch_open(struct hf_journal *j);
@@ -48,7 +47,9 @@ static void takeover_halt(struct hf_journal *j, enum hf_status status, const cha
     if (status == HF_FENCED || object[0] == '\0')
         hf_error_set(&j->fx->error, status, "%s", text);
     else
-        hf_error_set(&j->fx->error, status, "%s: %.200s%s", object, text, REMEDY);
+        hf_error_set(
+            &j->fx->error, status, "%s: %.200s" REMEDY ", '%s'", object, text,
+            error == &j->damage && j->damage_is_hole ? "A missing record" : "Corrupt store");
 }
 
 /* --------------------------------------------------------------------------- snapshots */
@@ -124,7 +125,7 @@ static void snapshots_listed(struct hf_journal *j)
         struct hf_position at;
         struct hf_error error;
         if (!hf_snapshot_name_parse(j->ev->entries[i].name, &at)) {
-            hf_error_set(&error, HF_FOREIGN, "this is not a valid Holdfast snapshot name");
+            hf_error_set(&error, HF_FOREIGN, HF_SNAPSHOT_NAME_INVALID);
             takeover_halt(j, HF_FOREIGN, j->ev->entries[i].name, &error);
             return;
         }
@@ -186,11 +187,7 @@ static void snapshot_loaded(struct hf_journal *j)
         return;
     }
     const struct hf_snapshot_head *head = &j->ev->loaded->head;
-    if ((!hf_id_equal(&head->store_id, &j->options.store_id) ||
-         hf_position_compare(head->at, j->base) != 0) &&
-        !HF_MUTANT(snapshot_place_not_checked)) {
-        hf_error_set(&error, HF_FOREIGN,
-                     "byte 12: the snapshot belongs to another store or another log position");
+    if (hf_snapshot_head_check(head, &j->options.store_id, j->base, &error) != HF_OK) {
         takeover_halt(j, HF_FOREIGN, name, &error);
         return;
     }
@@ -264,29 +261,6 @@ static enum hf_status replay_batch(struct hf_journal *j, const struct hf_record 
     return HF_OK;
 }
 
-/* Checks that the record found in slot `at` is the next one of this history. */
-static enum hf_status replay_check(const struct hf_journal *j, const struct hf_record *record,
-                                   struct hf_error *err)
-{
-    if (!hf_id_equal(&record->store_id, &j->options.store_id) && !HF_MUTANT(store_not_checked))
-        return hf_error_set(err, HF_FOREIGN, "byte 16: the record belongs to another store");
-    if (hf_position_compare(record->at, j->at) != 0 && !HF_MUTANT(place_not_checked))
-        return hf_error_set(err, HF_CORRUPT,
-                            "byte 32: the record was written for another log position");
-    /* The chain is not required of a seal. A candidate with an old list of snapshots may have
-     * replayed up to a slot that was truncated, found another such candidate's seal there, and
-     * sealed the first slot of a later epoch. Such a seal leads nowhere: its epoch stays empty,
-     * and the record after it follows it like any other. */
-    if (record->kind == HF_RECORD_DATA && !hf_hash_equal(&record->before, &j->chain) &&
-        !HF_MUTANT(chain_not_checked))
-        return hf_error_set(err, HF_CORRUPT,
-                            "byte 64: the record does not follow the one before it");
-    if (record->kind == HF_RECORD_DATA && !hf_id_equal(&record->nonce, &j->owner) &&
-        !HF_MUTANT(owner_not_checked))
-        return hf_error_set(err, HF_CORRUPT, "byte 48: the record's writer did not own this epoch");
-    return HF_OK;
-}
-
 /* Sends our seal for slot `at`. The bytes are made once for each slot and a second attempt
  * sends the same ones: either attempt may have been carried out, and the next record needs the
  * hash of what stands in the slot. */
@@ -337,6 +311,8 @@ static enum hf_status replay_slot(struct hf_journal *j, const struct slot_read *
                                   bool *out_sealed, struct hf_error *err)
 {
     const struct hf_bytes bytes = {read->data, read->size};
+    const struct hf_log_slot slot = {
+        .store_id = j->options.store_id, .at = j->at, .chain = j->chain, .owner = j->owner};
     struct hf_record record;
 
     *out_sealed = false;
@@ -344,7 +320,7 @@ static enum hf_status replay_slot(struct hf_journal *j, const struct slot_read *
         return hf_moved_error(bytes, err);
     enum hf_status status = hf_record_decode(bytes, &record, err);
     if (status == HF_OK)
-        status = replay_check(j, &record, err);
+        status = hf_record_check(&record, &slot, err);
     if (status == HF_OK && record.kind == HF_RECORD_DATA)
         status = replay_batch(j, &record, err);
     if (status != HF_OK)
@@ -372,10 +348,12 @@ static enum hf_status replay_slot(struct hf_journal *j, const struct slot_read *
  * candidate may have left its seal, and what comes after it does not follow it. So the
  * snapshots are listed again before anything is called damage. When the newest one has moved,
  * the takeover starts anew. */
-static void takeover_suspect(struct hf_journal *j, const char *name, const struct hf_error *error)
+static void takeover_suspect(struct hf_journal *j, const char *name, const struct hf_error *error,
+                             bool is_hole)
 {
     hf_journal_reads_drop(j);
     j->damage = *error;
+    j->damage_is_hole = is_hole;
     snprintf(j->damaged, sizeof j->damaged, "%s", name);
     j->state = HF_JOURNAL_RECHECKING;
     snapshots_list(j);
@@ -414,7 +392,7 @@ static void replay_found_hole(struct hf_journal *j)
     if (j->end.step == HF_LOG_END_HOLE)
         hf_log_name(j->at, missing);
     hf_log_end_error(&j->end, &error);
-    takeover_suspect(j, missing, &error);
+    takeover_suspect(j, missing, &error, true);
 }
 
 /* False: the request must be repeated. */
@@ -485,7 +463,7 @@ static void replay_go_on(struct hf_journal *j)
             return;
         }
         if (status == HF_CORRUPT || status == HF_FOREIGN || status == HF_FENCED) {
-            takeover_suspect(j, name, &error);
+            takeover_suspect(j, name, &error, false);
             return;
         }
         if (status != HF_OK) {

@@ -163,6 +163,28 @@ enum hf_status hf_record_decode(struct hf_bytes bytes, struct hf_record *out_rec
     return HF_OK;
 }
 
+enum hf_status hf_record_check(const struct hf_record *record, const struct hf_log_slot *slot,
+                               struct hf_error *err)
+{
+    if (!hf_id_equal(&record->store_id, &slot->store_id) && !HF_MUTANT(store_not_checked))
+        return hf_error_set(err, HF_FOREIGN, "byte 16: the record belongs to another store");
+    if (hf_position_compare(record->at, slot->at) != 0 && !HF_MUTANT(place_not_checked))
+        return hf_error_set(err, HF_CORRUPT,
+                            "byte 32: the record was written for another log position");
+    /* The chain is not required of a seal. A candidate with an old list of snapshots may have
+     * replayed up to a slot that was truncated, found another such candidate's seal there, and
+     * sealed the first slot of a later epoch. Such a seal leads nowhere: its epoch stays empty,
+     * and the record after it follows it like any other. */
+    if (record->kind == HF_RECORD_DATA && !hf_hash_equal(&record->before, &slot->chain) &&
+        !HF_MUTANT(chain_not_checked))
+        return hf_error_set(err, HF_CORRUPT,
+                            "byte 64: the record does not follow the one before it");
+    if (record->kind == HF_RECORD_DATA && !hf_id_equal(&record->nonce, &slot->owner) &&
+        !HF_MUTANT(owner_not_checked))
+        return hf_error_set(err, HF_CORRUPT, "byte 48: the record's writer did not own this epoch");
+    return HF_OK;
+}
+
 bool hf_batch_encode(const struct hf_batch *batch, struct hf_buf *out)
 {
     hf_buf_append_u64(out, batch->first_revision);

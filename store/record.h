@@ -43,6 +43,8 @@ void hf_snapshot_name(struct hf_position at, char *out);
 /* False for any other name, also for one with upper-case digits: that is another object. */
 bool hf_log_name_parse(const char *name, struct hf_position *out_at);
 bool hf_snapshot_name_parse(const char *name, struct hf_position *out_at);
+/* The error for any other name in snap/. */
+#define HF_SNAPSHOT_NAME_INVALID "this is not a valid Holdfast snapshot name"
 
 /* Values are stored, so they never change. */
 enum hf_record_kind { HF_RECORD_DATA = 1, HF_RECORD_SEAL = 2 };
@@ -66,12 +68,25 @@ struct hf_record {
  * `before`. False: no memory, or the record is larger than the limit of `out`. */
 HF_MUST_USE bool hf_record_encode(struct hf_record *record, struct hf_buf *out);
 
-/* Checks magic, version, lengths and hash. The caller compares what the record should be: store
- * id, position, chain. HF_CORRUPT: damaged, and err names the byte. HF_FOREIGN: no record, or
+/* Checks magic, version, lengths and hash. hf_record_check compares the store id, the
+ * position and the chain. HF_CORRUPT: damaged, and err names the byte. HF_FOREIGN: no record, or
  * one of another format version. HF_NO_MEMORY. `err` may be NULL. The body is borrowed from
  * `bytes`. */
 HF_MUST_USE enum hf_status hf_record_decode(struct hf_bytes bytes, struct hf_record *out_record,
                                             struct hf_error *err);
+
+/* What the history before a slot requires of the record in it. */
+struct hf_log_slot {
+    struct hf_id store_id;
+    struct hf_position at;
+    struct hf_hash chain; /* of the previous record */
+    struct hf_id owner;   /* of the slot's epoch */
+};
+
+/* Checks that the record is the next one of this history. HF_FOREIGN: it belongs to another store.
+ * HF_CORRUPT. */
+HF_MUST_USE enum hf_status hf_record_check(const struct hf_record *record,
+                                           const struct hf_log_slot *slot, struct hf_error *err);
 
 /* The body of DATA: a batch. `entries` and `bytes` are the size of the keyspace after it: a
  * successor that computes another state stops instead of serving it. */

@@ -258,3 +258,15 @@ enum hf_status hf_snapshot_decode_end(struct hf_snapshot_decoder *decoder, struc
                             decoder->offset + decoder->rest.size);
     return HF_OK;
 }
+
+enum hf_status hf_snapshot_head_check(const struct hf_snapshot_head *head,
+                                      const struct hf_id *store_id, struct hf_position at,
+                                      struct hf_error *err)
+{
+    if ((!hf_id_equal(&head->store_id, store_id) || hf_position_compare(head->at, at) != 0) &&
+        !HF_MUTANT(snapshot_place_not_checked))
+        return hf_error_set(
+            err, HF_FOREIGN,
+            "byte 12: the snapshot belongs to another store or another log position");
+    return HF_OK;
+}

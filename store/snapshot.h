@@ -27,6 +27,11 @@ struct hf_snapshot_head {
     uint64_t revision;     /* of the last transaction in it */
 };
 
+/* HF_FOREIGN: the snapshot is not the one of this store at the position `at` of its name. */
+HF_MUST_USE enum hf_status hf_snapshot_head_check(const struct hf_snapshot_head *head,
+                                                  const struct hf_id *store_id,
+                                                  struct hf_position at, struct hf_error *err);
+
 /* Holds a reference of its own to the keyspace, so writes may go on while the snapshot is encoded.
  * The fields are private. It may be moved by copying the struct, as into an effect of the journal;
  * then only the copy is released. */

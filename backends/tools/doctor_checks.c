@@ -12,6 +12,7 @@
 #include "backends/tools/store_fence.h"
 #include "loop/clock.h"
 #include "loop/wait.h"
+#include "store/marker.h"
 #include "store/moved.h"
 #include "store/record.h"
 
@@ -129,33 +130,80 @@ static void moved_read_folder(struct hf_store_trial *trial, const char *folder)
     fclose(file);
 }
 
+static enum hf_status marker_read(struct attempt *a, const char *name, struct hf_error *err)
+{
+    hf_blob_read(a->blob, &a->call.req, name, 0, 0, MARK_MAX, hf_blob_waited_cb);
+    return hf_blob_wait(&a->loop, &a->call, err);
+}
+
+/* The read-only part of daemon/store_start.h. HF_OK sets `out_id`, unless the location is empty. */
+static enum hf_status marker_check(struct attempt *a, const char *url, struct hf_id *out_id,
+                                   struct hf_error *err)
+{
+    const struct hf_blob_req *req = &a->call.req;
+    char example[HF_BLOB_NAME_MAX + 1];
+    struct hf_id copy_id;
+    uint64_t made_ms;
+
+    enum hf_status status = marker_read(a, HF_STORE_META_NAME, err);
+    if (status == HF_NOT_FOUND) {
+        hf_blob_list(a->blob, &a->call.req, "", "", hf_blob_waited_cb);
+        status = hf_blob_wait(&a->loop, &a->call, err);
+        a->trial->is_empty = status == HF_OK && req->entry_count == 0;
+        if (status != HF_OK || a->trial->is_empty)
+            return status;
+        snprintf(example, sizeof example, "%s", req->entries[0].name);
+        status = marker_read(a, HF_STORE_META_NAME, err);
+        if (status == HF_NOT_FOUND)
+            return hf_marker_missing_error(url, example, err);
+    }
+    if (status == HF_OK)
+        status = hf_marker_check(url, hf_buf_bytes(&req->data), out_id, &made_ms, err);
+    if (status != HF_OK)
+        return status;
+    status = marker_read(a, HF_STORE_COPY_META_NAME, err);
+    if (status == HF_OK)
+        return hf_marker_check_copy(url, hf_buf_bytes(&req->data), &copy_id, &made_ms, err);
+    return status == HF_NOT_FOUND ? HF_OK : status;
+}
+
 /* Only corruption is a result. Daemons may be running, and try_rights reports failed requests. */
-static void log_check(struct hf_store_trial *trial, const struct hf_config *config)
+static void log_check(struct attempt *a, const struct hf_id *store_id)
+{
+    struct hf_store_contents contents = {0};
+    struct hf_store_fence fence = {
+        .loop = &a->loop, .blob = a->blob, .contents = &contents, .store_id = store_id};
+    struct hf_error err = {0};
+
+    if (hf_store_fence_find(&fence, &err) == HF_CORRUPT) {
+        if (!fence.has_no_log)
+            hf_error_wrap(&err, HF_CORRUPT, "see 'Data corruption' in docs/operations/README.md");
+        trial_note(a->trial, HF_TRIAL_OPEN, HF_CORRUPT, &err);
+    }
+    hf_store_fence_release(&fence);
+    hf_store_contents_release(&contents);
+}
+
+/* Call it after the trial's own objects were removed, because they make a location non-empty. */
+static void contents_check(struct hf_store_trial *trial, const struct hf_config *config)
 {
     const struct hf_backend_options options = {
         .folder = {.shared = true, .read_only = true}, .plain = true, .config = config};
-    struct hf_store_contents contents = {0};
-    struct hf_blob_waited call = {0};
+    struct attempt a = {.trial = trial};
     struct hf_error err = {0};
-    uv_loop_t loop;
-    struct hf_store_fence fence = {.loop = &loop, .contents = &contents};
+    struct hf_id store_id;
 
-    if (uv_loop_init(&loop) != 0)
+    if (uv_loop_init(&a.loop) != 0)
         return;
-    if (hf_registry_blob_open(&fence.blob, &loop, config->store, &options, &err) == HF_OK) {
-        hf_blob_read(fence.blob, &call.req, HF_STORE_META_NAME, 0, 0, MARK_MAX, hf_blob_waited_cb);
-        if (hf_blob_wait(&loop, &call, NULL) == HF_OK &&
-            hf_store_fence_find(&fence, &err) == HF_CORRUPT) {
-            if (!fence.has_no_log)
-                hf_error_wrap(&err, HF_CORRUPT,
-                              "see 'Data corruption' in docs/operations/README.md");
-            trial_note(trial, HF_TRIAL_OPEN, HF_CORRUPT, &err);
-        }
+    if (hf_registry_blob_open(&a.blob, &a.loop, config->store, &options, &err) == HF_OK) {
+        const enum hf_status status = marker_check(&a, config->store, &store_id, &err);
+        if (status != HF_OK)
+            trial_note(trial, HF_TRIAL_OPEN, status, &err);
+        else if (!trial->is_empty)
+            log_check(&a, &store_id);
     }
-    hf_blob_req_release(&call.req);
-    hf_store_fence_release(&fence);
-    hf_store_contents_release(&contents);
-    hf_blob_loop_close(&loop, fence.blob);
+    hf_blob_req_release(&a.call.req);
+    hf_blob_loop_close(&a.loop, a.blob);
 }
 
 static void policy_read(uv_loop_t *loop, struct hf_blob *blob, json_t *policy)
@@ -273,7 +321,7 @@ void hf_trial_store(struct hf_store_trial *trial, const struct hf_config *config
     if (folder == NULL) {
         try_store(trial, config, config->store);
         if (trial->steps[HF_TRIAL_PROMISES].was_tried)
-            log_check(trial, config);
+            contents_check(trial, config);
         return;
     }
     moved_read_folder(trial, folder);
@@ -288,7 +336,7 @@ void hf_trial_store(struct hf_store_trial *trial, const struct hf_config *config
     }
     try_store(trial, config, own);
     nftw(own, remove_cb, FOLDER_DEPTH, FTW_DEPTH | FTW_PHYS);
-    log_check(trial, config);
+    contents_check(trial, config);
 }
 
 enum hf_status hf_trial_store_settings(const struct hf_config *config, struct hf_error *err)

@@ -34,6 +34,8 @@ struct hf_store_trial {
     struct hf_trial_result steps[HF_TRIAL_STEPS];
     /* HF_FENCED: the store was moved (store/moved.h). */
     struct hf_error moved;
+    /* The location has no object, so a daemon would create a store there. */
+    bool is_empty;
     /* An object was created between these two moments, by this machine's clock in ms since 1970.
      * modified_ms is when the store's clock says so; 0: it does not tell. The difference shows a
      * wrong clock. */
@@ -51,8 +53,8 @@ struct hf_store_trial {
  * folder of its own, "doctor-" and random digits, which is removed as well: lock, ballast and
  * objects of a running daemon are left alone. The folder of the store has to exist; a missing one
  * is told as a failure of HF_TRIAL_CREATE. Run it as the daemon's user, whose rights are in
- * question. It then reads the newest snapshot and the log: if they are corrupt or incomplete,
- * HF_TRIAL_OPEN has HF_CORRUPT. */
+ * question. It then reads the marker, the newest snapshot and the log: if a daemon would refuse
+ * them, HF_TRIAL_OPEN has HF_CORRUPT or HF_FOREIGN. */
 void hf_trial_store(struct hf_store_trial *trial, const struct hf_config *config);
 
 /* Reads the policy (backends/bucket/bucket_policy.h) of "scheme://bucket/", and writes nothing. If a

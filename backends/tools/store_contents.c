@@ -3,7 +3,6 @@
 #include "backends/common/blob_wait.h"
 #include "store/backup_state.h"
 #include "store/log_end.h"
-#include "store/snapshot.h"
 #include "store/txn.h"
 
 #include <string.h>
@@ -51,6 +50,7 @@ enum hf_status hf_store_contents_load(struct hf_store_contents *contents, uv_loo
     const enum hf_status status = decode_snapshot(loop, blob, name, &decoder, err);
     if (status == HF_OK) {
         contents->state = hf_keyspace_ref(decoder.ks);
+        contents->head = decoder.head;
         contents->is_restored = hf_log_end_is_restored(&decoder.head);
     }
     hf_snapshot_decoder_release(&decoder);

@@ -6,6 +6,7 @@
 #include "store/blob.h"
 #include "store/keyspace.h"
 #include "store/record.h"
+#include "store/snapshot.h"
 
 #include <jansson.h>
 #include <uv.h>
@@ -13,8 +14,9 @@
 /* Zeroed at first. */
 struct hf_store_contents {
     struct hf_keyspace state;
-    bool is_restored; /* `holdfast restore` wrote the snapshot */
-    bool has_data;    /* a DATA record was applied */
+    struct hf_snapshot_head head; /* zero without a snapshot */
+    bool is_restored;             /* `holdfast restore` wrote the snapshot */
+    bool has_data;                /* a DATA record was applied */
     /* {name of a payload that has not been found intact: [its digest in hexadecimal, the key that references it]} */
     json_t *unverified;
 };

@@ -616,8 +616,8 @@ static enum hf_status find_fence(struct copying *c, struct hf_error *err)
         return HF_OK;
     if (status == HF_CORRUPT && !c->fence.has_no_log)
         return hf_error_wrap(err, status,
-                             "%.200s cannot be moved until it is repaired (see 'Corrupt "
-                             "store' in docs/operations/README.md)",
+                             "%.200s cannot be moved until it is repaired (see 'Data "
+                             "corruption' in docs/operations/README.md)",
                              c->from.name);
     return hf_error_wrap(err, status, "%.200s", c->from.name);
 }

@@ -41,7 +41,11 @@ static enum hf_status newest_find(const struct hf_store_fence *fence, struct hf_
         if (status != HF_OK)
             return hf_error_wrap(err, status, "list %s", prefix);
         for (size_t i = 0; i < list->entry_count; i++) {
-            if (parse(list->entries[i].name, &at) && hf_position_compare(at, *newest) > 0)
+            const bool is_valid = parse(list->entries[i].name, &at);
+            if (!is_valid && fence->store_id != NULL && parse == hf_snapshot_name_parse)
+                return hf_error_set(err, HF_CORRUPT, "%.200s: " HF_SNAPSHOT_NAME_INVALID,
+                                    list->entries[i].name);
+            if (is_valid && hf_position_compare(at, *newest) > 0)
                 *newest = at;
             snprintf(after, sizeof after, "%s", list->entries[i].name);
         }
@@ -94,12 +98,18 @@ static enum hf_status slot_take(struct hf_store_fence *fence, struct hf_blob_wai
     }
     if (status == HF_OK)
         status = hf_record_decode(hf_buf_bytes(&read->req.data), &record, err);
+    fence->next.at = *at;
+    if (status == HF_OK && fence->store_id != NULL)
+        status = hf_record_check(&record, &fence->next, err);
     if (status == HF_OK && fence->contents != NULL)
         status = hf_store_contents_apply(fence->contents, &record, err);
     if (status != HF_OK)
         return hf_error_wrap(err,
                              status == HF_FOREIGN || status == HF_TOO_LARGE ? HF_CORRUPT : status,
                              "%s", fence->slot);
+    fence->next.chain = record.hash;
+    if (record.kind == HF_RECORD_SEAL)
+        fence->next.owner = record.nonce;
     *at = record.kind == HF_RECORD_SEAL ? (struct hf_position){at->epoch + 1, 1}
                                         : (struct hf_position){at->epoch, at->index + 1};
     return HF_OK;
@@ -191,6 +201,21 @@ static enum hf_status end_check(struct hf_store_fence *fence, struct hf_blob_wai
     return fence->has_no_log ? status : hf_error_wrap(err, status, "%s", fence->slot);
 }
 
+/* Call it after the snapshot was loaded. */
+static enum hf_status history_begin(struct hf_store_fence *fence, struct hf_error *err)
+{
+    const struct hf_snapshot_head *head = &fence->contents->head;
+    char name[HF_LOG_NAME_SIZE];
+
+    fence->next = (struct hf_log_slot){
+        .store_id = *fence->store_id, .chain = head->hash, .owner = head->nonce};
+    if (fence->snapshot.index == 0 ||
+        hf_snapshot_head_check(head, fence->store_id, fence->snapshot, err) == HF_OK)
+        return HF_OK;
+    hf_snapshot_name(fence->snapshot, name);
+    return hf_error_wrap(err, HF_CORRUPT, "%s", name);
+}
+
 static enum hf_status end_find(struct hf_store_fence *fence, struct hf_blob_waited *call,
                                struct hf_error *err)
 {
@@ -206,6 +231,8 @@ static enum hf_status end_find(struct hf_store_fence *fence, struct hf_blob_wait
     if (status == HF_OK && fence->contents != NULL)
         status =
             hf_store_contents_load(fence->contents, fence->loop, fence->blob, fence->snapshot, err);
+    if (status == HF_OK && fence->contents != NULL && fence->store_id != NULL)
+        status = history_begin(fence, err);
     if (status != HF_OK)
         return status;
     struct hf_position at = last;

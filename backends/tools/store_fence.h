@@ -9,13 +9,16 @@
 
 #include <uv.h>
 
-/* The caller sets the first three fields, and zeroes the others. */
+/* The caller sets the first four fields, and zeroes the others. */
 struct hf_store_fence {
     uv_loop_t *loop;
     struct hf_blob *blob;
     /* Not NULL: read the newest snapshot and every later record into this, and check
      * that the store has lost none. NULL: read only the last records. */
     struct hf_store_contents *contents;
+    /* Not NULL, only with `contents`: also check, as a takeover does, that the snapshots' names are
+     * valid and that the objects are one history of the store with this ID. */
+    const struct hf_id *store_id;
 
     /* Set by hf_store_fence_find. */
     struct hf_position snapshot; /* the newest one */
@@ -24,6 +27,8 @@ struct hf_store_fence {
     bool has_no_log; /* with HF_CORRUPT: the finding is HF_LOG_END_NO_LOG (store/log_end.h) */
     /* The note in the slot, or else in HF_MOVED_NAME; empty if the store has neither. */
     struct hf_buf note;
+
+    struct hf_log_slot next; /* private */
 };
 
 /* Finds the end of the log, and writes nothing.

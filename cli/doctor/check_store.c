@@ -10,6 +10,7 @@
 #include "backends/tools/doctor_checks.h"
 #include "base/memory.h"
 #include "base/text.h"
+#include "maintenance/storage/mounts.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -140,24 +141,41 @@ static void remove_trials(const char *folder)
         closedir(directory);
 }
 
+static const char *open_remedy(enum hf_status status)
+{
+    if (status == HF_CORRUPT)
+        return "restore the objects or a backup; see 'Data corruption' in "
+               "docs/operations/README.md";
+    if (status == HF_FOREIGN)
+        return "check `store`; repeat an interrupted restore or copy, or follow the advice in the "
+               "error";
+    return "correct the setting named in the error";
+}
+
+static void fail_without_store(struct hf_doctor *d)
+{
+    hf_doctor_fail(
+        d, "store.open",
+        "check the path and that its disk is mounted, or start once with store.create: true",
+        "%s has no store, and store.create is false", d->config->store);
+}
+
 /* Writes to the store. A running daemon is not disturbed. */
 static void try_store(struct hf_doctor *d)
 {
     struct hf_store_trial *trial = hf_calloc(1, sizeof *trial);
 
     hf_assert(trial != NULL);
-    hf_trial_store(trial, d->config);
     if (hf_trial_folder(d->config) != NULL)
         remove_trials(hf_trial_folder(d->config));
+    hf_trial_store(trial, d->config);
     const struct hf_trial_result *opened = &trial->steps[HF_TRIAL_OPEN];
     if (opened->status != HF_OK)
-        hf_doctor_fail(d, "store.open",
-                       opened->status == HF_CORRUPT ? "restore the objects or a backup; see 'Data "
-                                                      "corruption' in docs/operations/README.md"
-                                                    : "correct the setting named in the error",
-                       "%s", opened->error.text);
+        hf_doctor_fail(d, "store.open", open_remedy(opened->status), "%s", opened->error.text);
     else if (trial->moved.status != HF_OK)
         hf_doctor_fail(d, "store.open", "set `store` to the new store", "%s", trial->moved.text);
+    else if (trial->is_empty && !d->config->store_create)
+        fail_without_store(d);
     else
         hf_doctor_ok(d, "store.open", "%s", d->config->store);
     tell_rights(d, trial);
@@ -246,14 +264,21 @@ static void check_owner(struct hf_doctor *d, const char *folder, uid_t owner)
 static bool check_folder(struct hf_doctor *d, const char *folder)
 {
     char above[OUR_PATH_MAX];
+    struct hf_error err;
     struct stat st;
 
+    if (hf_mount_require(folder, &err) != HF_OK) {
+        hf_doctor_fail(d, "store.open", "mount the store's disk", "%s", err.text);
+        return false;
+    }
     if (stat(folder, &st) != 0) {
         snprintf(above, sizeof above, "%s", folder);
         char *slash = strrchr(above, '/');
         if (slash != NULL && slash != above)
             *slash = '\0';
-        if (errno == ENOENT && access(above, W_OK) == 0)
+        if (errno == ENOENT && !d->config->store_create)
+            fail_without_store(d);
+        else if (errno == ENOENT && access(above, W_OK) == 0)
             hf_doctor_warn(d, "store.open", NULL,
                            "%s does not exist; holdfastd creates it at its first start", folder);
         else

@@ -13,6 +13,7 @@ from tests.rpc.harness import BOUND_S, CLI, Daemon, JobManager, on_bucket
 JOB = "a" * 32
 CORRUPT = 10
 NO_LOG = "the log is missing"
+SEE_CORRUPTION = "see 'Data corruption' in docs/operations/README.md: "
 
 
 class Directory:
@@ -28,6 +29,7 @@ class Directory:
 
     def put(self, name, data):
         (self.path / name).parent.mkdir(parents=True, exist_ok=True)
+        (self.path / name).unlink(missing_ok=True)
         (self.path / name).write_bytes(data)
 
 
@@ -190,6 +192,7 @@ def test_a_gap_is_refused(store, loss):
                  "all before a first record": lambda name: name.startswith("log/") and name > record and name != f"log/{3:016x}/{1:016x}"}[loss])
     for text in refusal(store), copy(store, "--move", code=CORRUPT), doctor(store, code=None):
         assert messages.LOG_HAS_A_GAP in text
+    assert "'A missing record'" in refusal(store)
 
 
 def test_the_loss_of_records_that_the_snapshot_covers_is_no_loss_of_data(store):
@@ -239,3 +242,73 @@ def test_a_store_whose_first_start_was_interrupted_is_new(store):
         copy(store, "--move", "--dry-run")
         with daemon_on(store):
             pass
+
+
+def marker_of_another_store(tmp_path):
+    with Daemon(str(tmp_path / "other")):
+        return (tmp_path / "other/meta/store").read_bytes()
+
+
+def assert_doctor_repeats_the_refusal(store):
+    log = " ".join(refusal(store).split())
+    before = store.objects()
+    report = json.loads(cli("doctor", "--config", store.config, "--only", "store.open", "-o", "json", code=None))
+    failed, = report["checks"]
+    assert failed["state"] == "FAIL" and store.objects() == before, report
+    assert failed["seen"].split(";")[0].removeprefix(SEE_CORRUPTION) in log, (failed, log)
+
+
+@pytest.mark.parametrize("fault", ["no marker", "no marker and no log", "corrupt marker", "empty marker", "newer marker", "corrupt ID of a copy",
+                                   "marker of another store", "stray object among the snapshots"])
+def test_doctor_fails_where_the_daemon_refuses_the_store(store, tmp_path, fault):
+    fill(store)
+    marker = store.objects()["meta/store"]
+    {"no marker": lambda: store.remove("meta/store"),
+     "no marker and no log": lambda: lose(store, lambda name: name.startswith(("meta/", "log/"))),
+     "corrupt marker": lambda: store.put("meta/store", marker[:-1] + bytes([marker[-1] ^ 1])),
+     "empty marker": lambda: store.put("meta/store", b""),
+     "newer marker": lambda: store.put("meta/store", marker[:11] + b"\x09" + marker[12:]),
+     "corrupt ID of a copy": lambda: store.put("meta/copy", marker[:-1]),
+     "marker of another store": lambda: store.put("meta/store", marker_of_another_store(tmp_path)),
+     "stray object among the snapshots": lambda: store.put("snap/notes", b"x")}[fault]()
+    assert_doctor_repeats_the_refusal(store)
+
+
+def test_doctor_fails_on_the_log_of_another_store(store, tmp_path):
+    with daemon_on(store) as daemon:
+        submit(daemon, "c1")
+    store.put("meta/store", marker_of_another_store(tmp_path))
+    assert_doctor_repeats_the_refusal(store)
+
+
+def test_doctor_fails_on_an_interrupted_restore(store, tmp_path):
+    """A restore and a copy write the marker last."""
+    with Daemon() as daemon:
+        submit(daemon, "c1")
+        cli("--endpoint", f"http://127.0.0.1:{daemon.port}", "backup", tmp_path / "backup")
+    cli("restore", tmp_path / "backup", "--to-config", store.config)
+    store.remove("meta/store")
+    assert_doctor_repeats_the_refusal(store)
+    cli("restore", tmp_path / "backup", "--to-config", store.config)
+    doctor(store)
+
+
+def test_doctor_accepts_an_empty_location_only_if_the_daemon_may_create_a_store(store):
+    for has_directory in False, True:
+        if has_directory and isinstance(store, Directory):
+            store.path.mkdir(mode=0o700)
+        store.config.write_text(json.dumps(store.settings | {"store.create": False}))
+        assert "FAIL" in doctor(store, code=None)
+        store.config.write_text(json.dumps(store.settings))
+        assert "FAIL" not in doctor(store, code=None)
+    doctor(store)
+    assert not store.objects()
+
+
+def test_doctor_fails_on_a_directory_whose_disk_is_not_mounted(tmp_path):
+    (tmp_path / "volume").mkdir()
+    (tmp_path / "fstab").write_text(f"LABEL=data {tmp_path}/volume ext4 nofail 0 0\n")
+    (tmp_path / "config").write_text(json.dumps({"store": f"{tmp_path}/volume/store"}))
+    done = subprocess.run(["unshare", "--mount", "--map-root-user", "sh", "-c", 'mount --bind fstab /etc/fstab && "$0" doctor --config config --only store.open', CLI],
+                          cwd=tmp_path, capture_output=True, text=True, timeout=BOUND_S, check=False)
+    assert done.returncode != 0 and "FAIL" in done.stdout and "/etc/fstab" in done.stdout, done.stdout + done.stderr
