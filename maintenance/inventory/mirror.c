@@ -80,9 +80,8 @@ static json_t *rival_of(const struct hf_inventory *inventory, const struct hf_mi
                         const struct hf_mirror_point *point)
 {
     const struct hf_mirror_point *rival = NULL;
-    uint64_t latest_ms = (uint64_t)hf_json_int(point->record, "written_ms");
+    uint64_t latest_ms = hf_mirror_point_written(point);
 
-    latest_ms = latest_ms != 0 ? latest_ms : hf_mirror_point_time(point);
     for (const struct hf_mirror_point *each = s->points; each < point; each++) {
         const uint64_t written_ms = (uint64_t)hf_json_int(each->record, "written_ms");
         if (each->is_visible && written_ms > latest_ms &&
@@ -99,7 +98,7 @@ static bool is_wanted(const struct hf_inventory *inventory, const struct hf_mirr
 {
     return (only == NULL || strcmp(only, point->name) == 0) &&
            (!inventory->has_min_age ||
-            hf_mirror_point_time(point) + inventory->min_age_ms <= hf_clock_wall_ms());
+            hf_mirror_point_written(point) + inventory->min_age_ms <= hf_clock_wall_ms());
 }
 
 static bool is_searched(const char *typed, const char *id, const json_t *names)
@@ -158,7 +157,7 @@ static const json_t *list_points(const struct hf_inventory *inventory,
         json_auto_t *each =
             json_pack("{s:o, s:I, s:I}", "path", json_sprintf("%s/%s", s->uri, point->name), "id",
                       hf_json_int(point->record, "checkpoint"), "completed_ms",
-                      (json_int_t)hf_mirror_point_time(point));
+                      (json_int_t)hf_mirror_point_written(point));
         if (point->is_visible && is_wanted(inventory, point, only))
             json_array_append_new(
                 candidates,

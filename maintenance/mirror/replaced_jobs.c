@@ -85,14 +85,79 @@ static bool has_restart(const struct hf_mirror_point *marker, const struct hf_mi
     return false;
 }
 
-bool hf_mirror_is_last_of_run(const struct hf_mirror_series *series,
-                              const struct hf_mirror_point *point)
+static bool is_rival(const struct hf_mirror_point *point)
+{
+    return json_object_get(point->record, "written_ms") != NULL;
+}
+
+static bool have_same(const struct hf_mirror_point *one, const struct hf_mirror_point *other,
+                      const char *key)
+{
+    return strcmp(hf_json_text(one->record, key), hf_json_text(other->record, key)) == 0;
+}
+
+/* Times can be equal, because a bucket's are whole seconds. */
+static bool is_written_before(const struct hf_mirror_point *one,
+                              const struct hf_mirror_point *other)
+{
+    if (hf_mirror_point_written(one) != hf_mirror_point_written(other))
+        return hf_mirror_point_written(one) < hf_mirror_point_written(other);
+    return is_rival(one) || is_rival(other)
+               ? hf_json_int(one->record, "started_ms") < hf_json_int(other->record, "started_ms")
+               : one < other;
+}
+
+/* The restore point of the next checkpoint that can take the place of this one. NULL: there is none. */
+static const struct hf_mirror_point *written_next(const struct hf_mirror_series *series,
+                                                  const struct hf_mirror_point *point)
+{
+    const struct hf_mirror_point *next = NULL;
+
+    for (size_t i = 0; i < series->point_count; i++) {
+        const struct hf_mirror_point *each = &series->points[i];
+        if ((each->state == HF_POINT_COMPLETE || each->state == point->state) &&
+            each->record != NULL && is_written_before(point, each) &&
+            !have_same(point, each, "sha256") && (next == NULL || is_written_before(each, next)))
+            next = each;
+    }
+    return next;
+}
+
+/* A new record is compared only with the newest restore point. Rivals are sorted by their IDs below that one, whatever their
+ * run, so only the order of writing shows a restart next to a rival. The IDs of concurrent writers show none. */
+static bool precedes_restart(const struct hf_mirror_series *series,
+                             const struct hf_mirror_point *point)
+{
+    if (point->record == NULL ||
+        (point->state != HF_POINT_COMPLETE && point->state != HF_POINT_UNUSABLE))
+        return false;
+    const struct hf_mirror_point *next = written_next(series, point);
+    return next != NULL && (is_rival(point) || is_rival(next)) &&
+           json_object_get(json_object_get(next->record, "job"), "writer") == NULL &&
+           hf_json_int(next->record, "checkpoint") <= hf_json_int(point->record, "checkpoint");
+}
+
+static bool ends_run(const struct hf_mirror_series *series, const struct hf_mirror_point *point)
 {
     for (size_t i = series->point_count; i-- > 0;) {
         if (has_restart(&series->points[i], point))
             return true;
     }
-    return false;
+    return precedes_restart(series, point) && !HF_MUTANT(mirror_forgets_run_of_rival);
+}
+
+/* A rival is copied again when it becomes the newest checkpoint, and its run needs only that copy. */
+bool hf_mirror_is_last_of_run(const struct hf_mirror_series *series,
+                              const struct hf_mirror_point *point)
+{
+    for (size_t i = 0; is_rival(point) && i < series->point_count; i++) {
+        const struct hf_mirror_point *copy = &series->points[i];
+        if (copy->state == HF_POINT_COMPLETE && !is_rival(copy) &&
+            have_same(point, copy, "sha256") && have_same(point, copy, "uri") &&
+            ends_run(series, copy))
+            return false;
+    }
+    return ends_run(series, point);
 }
 
 bool hf_mirror_is_last_of_replaced_job(const struct hf_mirror_series *series, size_t index)

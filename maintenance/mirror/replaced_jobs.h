@@ -12,7 +12,8 @@
 const char *hf_mirror_point_job(const struct hf_mirror_point *point);
 /* Identifies the checkpoint's set of operators. "": the record is of version 0.8.0 or earlier. */
 const char *hf_mirror_point_operators(const struct hf_mirror_point *point);
-/* Whether a record shows that the checkpoint IDs have restarted after this restore point. */
+/* Whether the checkpoint IDs may have restarted after this restore point: a record lists it, or the checkpoint that was
+ * written next has no higher ID. Each new record lists all those, so the result outlasts that checkpoint. */
 bool hf_mirror_is_last_of_run(const struct hf_mirror_series *series,
                               const struct hf_mirror_point *point);
 /* True for at most three restore points of each job ID, and three of the jobs that no source has listed. It is also

@@ -99,6 +99,13 @@ uint64_t hf_mirror_point_time(const struct hf_mirror_point *point)
     return ms;
 }
 
+uint64_t hf_mirror_point_written(const struct hf_mirror_point *point)
+{
+    const uint64_t ms = (uint64_t)hf_json_int(point->record, "written_ms");
+
+    return ms != 0 ? ms : hf_mirror_point_time(point);
+}
+
 struct hf_mirror_point *hf_mirror_series_find(const struct hf_mirror_series *s, const char *name,
                                               size_t size)
 {

@@ -124,8 +124,11 @@ static inline bool hf_mirror_point_has(const struct hf_mirror_point *point, size
 HF_MUST_USE enum hf_status hf_mirror_series_imagine(struct hf_mirror_series *series,
                                                     json_t *record);
 
-/* When the job completed the checkpoint. Without a record, the name has it. */
+/* The time that orders the series: when the job completed the checkpoint, or for a rival (maintenance/mirror/choice.h) the
+ * checkpoint that it must not displace. Without a record, the name has it. */
 uint64_t hf_mirror_point_time(const struct hf_mirror_point *point);
+/* When the checkpoint itself was written. It is later than hf_mirror_point_time only for a rival. */
+uint64_t hf_mirror_point_written(const struct hf_mirror_point *point);
 
 /* The complete restore point whose checkpoint was written last, if that is not the newest one
  * (maintenance/mirror/choice.h). Otherwise NULL. */

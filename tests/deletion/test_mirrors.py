@@ -986,6 +986,63 @@ class JobsFromMirrors(MirrorScenario):
             self.mirrored(number, self.shared())
         self.assertEqual((4 in self.numbers(), self.numbers()[-1]), (True, 10), self.explain(""))
 
+    def run_job(self, numbers, keep=1):
+        """Flink retains the run's last checkpoint. Returns its private file's content, which identifies it in the mirror."""
+        previous = None
+        for number in numbers:
+            self.storage.snapshot()
+            self.clock.advance(wall=1)
+            checkpoint = self.complete(number)
+            if previous:
+                shutil.rmtree(previous)
+            previous = checkpoint
+            if keep:
+                self.prepare(*self.line(keep))
+        return read(self.state_of(previous)[0])
+
+    def assert_mirrored(self, contents):
+        self.assertCountEqual([read(self.state_of(point)[0]) for point in self.points()], contents, self.explain(str(self.numbers())))
+        self.assert_all_intact()
+
+    def test_each_of_several_close_runs_keeps_its_last_restore_point(self):
+        """The leftovers of the earlier runs have higher IDs, and are not clearly older."""
+        for keep, pause, in_bucket in (3, 0, False), (1, 0, True), (1, 15, False):
+            with self.subTest(keep=keep, pause=pause, in_bucket=in_bucket):
+                self.reset(in_bucket=in_bucket)
+                last = []
+                for count in 6, 5, 4, 3, 2:
+                    self.storage.snapshot()
+                    self.clock.advance(wall=pause)
+                    last.append(self.run_job(range(1, count + 1), keep))
+                    self.assertLessEqual(set(last), {read(self.state_of(point)[0]) for point in self.points()}, self.explain(str(count)))
+                advice = self.attempt("checkpoints", "restore-advice", self.uri(self.to), "--all").output
+                self.assertEqual(set(re.findall(r"checkpoint (\d) of an earlier run", advice)), set("6543"), advice)
+                last.append(self.run_job([1], keep))
+                self.clock.advance(wall=HOUR)
+                last += [self.run_job([number], keep) for number in range(1, 11)][-keep:]
+                self.assert_mirrored(last)
+
+    def test_close_runs_from_one_savepoint_keep_their_last_restore_points(self):
+        self.assert_mirrored([self.run_job(numbers) for numbers in ([8, 9], [3, 4], [3, 4], [3], [3, 4, 5, 6])])
+
+    def test_a_run_that_is_first_copied_after_its_successor_keeps_its_restore_point(self):
+        last = [self.run_job([6]), self.run_job([5], keep=0)]
+        self.run_job([1])
+        shutil.rmtree(f"{self.job}/chk-6")
+        self.prepare(*self.line())
+        self.assert_mirrored([*last, self.run_job([7, 8])])
+
+    def test_a_restore_point_beside_a_higher_id_has_its_own_age(self):
+        self.run_job([6])
+        self.storage.snapshot()
+        self.clock.advance(wall=40)
+        self.run_job([1])
+        advice = ("checkpoints", "restore-advice", self.uri(self.to))
+        os.unlink(self.points()[1] + ".json")
+        shutil.rmtree(self.points()[1])
+        self.assertIn(self.points()[0], self.attempt(*advice).output)
+        self.assertNotIn("-s ", self.attempt(*advice, "--older-than", "30s").output)
+
     def test_without_a_source_the_restore_point_before_each_restart_of_the_ids_remains(self):
         self.mirror_in_turn(*(({}, each) for each in (7, 8, 1, 2, 9, 10)))
         self.assertEqual(self.numbers(), [8, 10], self.explain(""))
