@@ -76,7 +76,7 @@ static int report_faults(const struct hf_cli *cli, const struct hf_store_copy *c
         return code;
     return hf_cli_refuse(
         HF_CORRUPT,
-        "the source is corrupt, so no daemon can start on %s (see 'Corrupt store' "
+        "the source is corrupt, so no daemon can start on %s (see 'Data corruption' "
         "in docs/operations/README.md): %s",
         cli->opt.dry_run ? "a copy"
                          : "the copy, although it is complete. Repair the source, and " EMPTY_FIRST,
