@@ -226,15 +226,27 @@ static struct {
     uid_t owner;
     size_t left;
     uid_t other;
-    char path[OUR_PATH_MAX]; /* the first file of another owner */
+    char path[OUR_PATH_MAX]; /* the first file of another owner, or with too few permissions */
 } owners;
+
+/* The daemon writes to each directory and to its lock, and only reads the objects. Root needs no permissions. */
+static bool suits_owner(const char *name, int level, const struct stat *st)
+{
+    const mode_t needed = S_ISDIR(st->st_mode)                      ? S_IRWXU
+                          : level == 1 && strcmp(name, "lock") == 0 ? S_IRUSR | S_IWUSR
+                                                                    : S_IRUSR;
+
+    return st->st_uid == 0 || (st->st_mode & needed) == needed;
+}
 
 static int owner_look(const char *path, const struct stat *st, int type, struct FTW *at)
 {
     /* The daemon does not use what an interrupted doctor has left. */
-    if (at->level == 1 && type != FTW_F && is_trial_name(path + at->base))
+    if (at->level == 1 && type != FTW_F &&
+        (is_trial_name(path + at->base) || strcmp(path + at->base, "lost+found") == 0))
         return FTW_SKIP_SUBTREE;
-    if (type == FTW_NS || st->st_uid == owners.owner)
+    if (type == FTW_NS ||
+        (st->st_uid == owners.owner && suits_owner(path + at->base, at->level, st)))
         return --owners.left == 0 ? FTW_STOP : FTW_CONTINUE;
     owners.other = st->st_uid;
     snprintf(owners.path, sizeof owners.path, "%s", path);
@@ -251,12 +263,17 @@ static void check_owner(struct hf_doctor *d, const char *folder, uid_t owner)
     owners.path[0] = '\0';
     nftw(folder, owner_look, FOLDERS_OPEN, FTW_PHYS | FTW_ACTIONRETVAL);
     snprintf(change, sizeof change, "chown -R --reference='%s' '%s'", folder, folder);
-    if (owners.path[0] != '\0')
+    if (owners.path[0] != '\0' && owners.other == owner) {
+        snprintf(change, sizeof change, "chmod -R u+rwX '%s'", folder);
+        hf_doctor_fail(d, "store.owner", change, "%s has a mode that locks its owner out",
+                       owners.path);
+    } else if (owners.path[0] != '\0') {
         hf_doctor_fail(d, "store.owner", change,
                        "%s belongs to uid %u, but the directory belongs to uid %u", owners.path,
                        (unsigned)owners.other, (unsigned)owner);
-    else
+    } else {
         hf_doctor_ok(d, "store.owner", "all files belong to uid %u", (unsigned)owner);
+    }
 }
 
 /* False: there is no folder to look at. A folder that is missing is made by the

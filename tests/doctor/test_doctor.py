@@ -233,6 +233,20 @@ class Storage(DoctorTest):
         os.chown(file, 65534, 65534)
         self.bad(self.doctor("--only", "store.owner", "--config", self.config()), "store.owner", f"{file} belongs to uid 65534", "FAIL")
 
+    @unittest.skipIf(os.geteuid() != 0, "needs root, to give a file away")
+    def test_a_mode_that_locks_the_daemon_out(self):
+        store = self.work / "store"
+        (store / "log").mkdir(parents=True)
+        (store / "lock").touch()
+        for path in store, *store.iterdir():
+            os.chown(path, 65534, 65534)
+        (store / "lost+found").mkdir(0o700)
+        for name, mode in ("log", 0o500), ("lock", 0o400):
+            self.fine(self.doctor("--only", "store.owner", "--no-write", "--config", self.config()), "store.owner")
+            (store / name).chmod(mode)
+            self.bad(self.doctor("--only", "store.owner", "--no-write", "--config", self.config()), "store.owner", str(store / name), "FAIL")
+            (store / name).chmod(0o700)
+
     def test_nothing_is_written_when_nothing_is_to_be(self):
         store = self.store()
         before = store.stat().st_mtime_ns
