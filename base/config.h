@@ -530,7 +530,9 @@ enum {
       "empty, the current context is used.")                                                       \
     X(LONG_LIST, orphans_namespace, "orphans.kubernetes.namespace", "", 0, HF_CONFIG_LONG_MAX,     \
       "Namespaces to scan. With a list, a Role in each namespace is sufficient, and the whole "    \
-      "scan fails if one namespace is not readable. If empty, all namespaces are scanned.")        \
+      "scan fails if one namespace is not readable. If empty, all namespaces are scanned. "        \
+      "List every namespace with Flink workloads, because the daemon's cleanups treat the others " \
+      "as unrelated.")                                                                             \
     X(LIST, orphans_zookeeper, "orphans.zookeeper.quorum", "", 0, 1023,                            \
       "ZooKeeper servers to scan for orphaned HA metadata, with the credentials of the "           \
       "election.zookeeper settings. If not set, door.listen is scanned when it runs in server "    \

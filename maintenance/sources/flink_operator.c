@@ -467,3 +467,31 @@ void hf_flink_operator_add_roots(struct hf_kube_client *client, const char *name
         add_gap(&l, l.forbidden, "no permission to list them");
     hf_workload_reader_release(&l.reader);
 }
+
+static enum hf_status visit_nothing(void *arg, json_t *item)
+{
+    (void)arg;
+    (void)item;
+    return HF_OK;
+}
+
+/* One request shows that the credentials have only Roles, which spares the API server a refusal for each kind. */
+void hf_flink_operator_add_restore_points(struct hf_kube_client *client, struct hf_roots *roots)
+{
+    struct hf_kube_list probe = {.path = "/apis/apps/v1/deployments",
+                                 .name = "holdfast",
+                                 .metadata_only = true,
+                                 .visit = visit_nothing};
+    struct hf_roots all = {0};
+
+    if (hf_kube_list(client, &probe, &(struct hf_error){0}) == HF_FORBIDDEN && probe.code == 403)
+        return;
+    hf_flink_operator_add_roots(client, NULL, NULL, HF_WORKLOAD_ROOTS_IN_MIRRORS, &all);
+    if (all.incomplete.status != HF_OK && all.services.kubernetes.unread == 0)
+        hf_roots_fail(roots, all.incomplete.status, "%s", all.incomplete.text);
+    for (size_t i = 0; i < all.count; i++) {
+        if (all.at[i].kind == HF_ROOT_CHECKPOINT && hf_mirror_series_part(all.at[i].uri) != NULL)
+            hf_roots_add(roots, &all.at[i]);
+    }
+    hf_roots_release(&all);
+}

@@ -23,6 +23,10 @@ void hf_flink_operator_add_roots(struct hf_kube_client *client, const char *name
                                  const char *fallback, enum hf_workload_roots workloads,
                                  struct hf_roots *roots);
 
+/* For a mirror that reads only some namespaces: adds the restore points that the resources and workloads of any namespace
+ * name, as far as the credentials may list those. */
+void hf_flink_operator_add_restore_points(struct hf_kube_client *client, struct hf_roots *roots);
+
 /* A Flink option in the flinkConfiguration of a spec, in flat or nested form. "": it is not set. */
 const char *hf_flink_operator_option(const json_t *spec, const char *key);
 

@@ -382,9 +382,12 @@ class JobsFromMirrors(MirrorScenario):
         self.addCleanup(self.kubernetes.api.namespaced_only.clear)
         self.assertEqual((self.attempt(*self.line(), "--kubernetes", "-A").code, self.numbers()), (8, [1, 2]))
 
-    def test_the_daemon_keeps_a_restore_point_that_a_stopped_workload_names(self):
+    def test_a_daemon_that_scans_one_namespace_keeps_a_restore_point_that_another_one_names(self):
+        self.test_the_daemon_keeps_a_restore_point_that_a_stopped_workload_names({"orphans.kubernetes.namespace": "empty"})
+
+    def test_the_daemon_keeps_a_restore_point_that_a_stopped_workload_names(self, settings=None):
         self.sandbox.reset({"mirror.target": self.to, "mirror.clusters": "default/blue", "mirror.keep": "1",
-                            "orphans.kubernetes": "true", "orphans.kubernetes.kubeconfig": self.sandbox.kubeconfig})
+                            "orphans.kubernetes": "true", "orphans.kubernetes.kubeconfig": self.sandbox.kubeconfig, **(settings or {})})
         job = PluginJob(self, "blue", JOB_A, self.cp1)
         for number in 1, 2, 3:
             if number == 2:
