@@ -20,6 +20,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 bool hf_cli_daemon_is_source(const struct hf_cli *cli)
 {
@@ -168,9 +169,14 @@ static bool is_selected(const struct hf_root *root, const char *value)
            (size > 0 && strcmp(value + size, "/*") == 0 && strncmp(name, value, size + 1) == 0);
 }
 
-static bool is_directory(const char *value)
+/* Whether the value of --unrelated is a URI, or a path that is absolute or exists. `out` then has the absolute form. */
+static bool is_directory(const char *value, char out[HF_GC_FILES_PATH_MAX])
 {
-    return value[0] == '/' || strstr(value, ":/") != NULL;
+    struct stat st;
+
+    if (value[0] == '/' || strstr(value, ":/") != NULL)
+        return hf_gc_path(out, NULL, "%s", value) == HF_OK;
+    return lstat(value, &st) == 0 && hf_cli_absolute(value, out, HF_GC_FILES_PATH_MAX);
 }
 
 static void mark_unrelated(const struct hf_cli *cli, struct hf_roots *roots)
@@ -179,9 +185,9 @@ static void mark_unrelated(const struct hf_cli *cli, struct hf_roots *roots)
         workload_roots(cli) != HF_WORKLOAD_ROOTS_NONE && !hf_cli_excludes_other_namespaces(cli);
     for (size_t k = 0; k < cli->opt.unrelated.count; k++) {
         struct hf_location directory;
+        char uri[HF_GC_FILES_PATH_MAX];
         hf_services_add_unrelated(&roots->services, cli->opt.unrelated.at[k]);
-        if (is_directory(cli->opt.unrelated.at[k]) &&
-            hf_location_init(&directory, cli->opt.unrelated.at[k])) {
+        if (is_directory(cli->opt.unrelated.at[k], uri) && hf_location_init(&directory, uri)) {
             hf_services_add_unrelated_directory(&roots->services, directory.resolved);
             hf_location_release(&directory);
         }
@@ -222,7 +228,7 @@ void hf_cli_check_unrelated(const struct hf_cli *cli, const struct hf_roots *roo
             if (!hf_cli_stock_ha_is_source(cli) &&
                 cli->command->context_sources != HF_SOURCES_OF_ORPHANS)
                 hf_cli_warn("--unrelated %s has no effect without --kubernetes", cluster);
-        } else if (i == roots->count && !is_directory(cluster) &&
+        } else if (i == roots->count && !is_directory(cluster, (char[HF_GC_FILES_PATH_MAX]){0}) &&
                    !is_active_application(cli, cluster))
             hf_cli_warn(
                 "--unrelated %s has no effect: no source lists a job of that cluster. Use "

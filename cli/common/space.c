@@ -50,9 +50,12 @@ const char *hf_cli_trash_arguments(const struct hf_cli *cli, const char *option,
 void hf_cli_purge_command_print(const struct hf_cli *cli, const char *arguments)
 {
     char sources[HF_CLI_ACCESS_SIZE];
+    hf_auto_buf struct hf_buf unrelated = HF_BUF(HF_CLI_ACCESS_SIZE);
 
-    hf_cli_print(cli->out, "`holdfast gc purge %s%s`", arguments,
-                 hf_cli_access_text(cli, HF_ACCESS_SOURCES, sources));
+    hf_cli_options_add(cli, "unrelated", &unrelated);
+    hf_cli_print(cli->out, "`holdfast gc purge %s%s%s`", arguments,
+                 hf_cli_access_text(cli, HF_ACCESS_SOURCES, sources),
+                 hf_buf_append_u8(&unrelated, 0) ? (const char *)unrelated.data : "");
 }
 
 void hf_cli_space_print(struct hf_cli *cli, const struct hf_cli_space *space)

@@ -63,6 +63,8 @@ struct hf_stored_roots {
     json_t *with_objects;
     /* As `recorded`, for the jobs that run on a source. */
     json_t *rivals;
+    /* For stored_denials.c: {directory that may not be read: cause} and {symbolic link: target}. */
+    json_t *denied, *followed;
     /* Those of them that are a restore path, or a checkpoint of another job than the directory's. */
     json_t *borrowed;
     /* The restore paths of unexplained job graphs, as {job ID in the path: {URI: true}}. */
@@ -112,5 +114,12 @@ void hf_stored_note_hidden_ha(struct hf_stored_roots *stored, const char *uri,
 /* The same for what must be read, whatever the cause: a configured root, or an HA file in one. */
 void hf_stored_note_unread(struct hf_stored_roots *stored, const char *uri,
                            const struct hf_error *why);
+
+/* stored_denials.c. False: no memory. */
+bool hf_stored_denials_note(struct hf_stored_roots *stored, const char *uri, const char *cause);
+bool hf_stored_denials_note_link(struct hf_stored_roots *stored, const char *link,
+                                 const char *target);
+/* Call after each search, because the link to a directory can be found after the directory. */
+void hf_stored_denials_settle(struct hf_stored_roots *stored);
 
 #endif

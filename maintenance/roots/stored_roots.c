@@ -43,6 +43,8 @@ struct hf_stored_roots *hf_stored_roots_new(const struct hf_stored_options *opti
     stored->pointed = json_object();
     stored->recorded = json_object();
     stored->rivals = json_object();
+    stored->denied = json_object();
+    stored->followed = json_object();
     stored->other_stores = json_object();
     stored->with_objects = json_object();
     stored->borrowed = json_object();
@@ -58,7 +60,7 @@ struct hf_stored_roots *hf_stored_roots_new(const struct hf_stored_options *opti
         stored->borrowed != NULL && stored->restored != NULL && stored->retained != NULL &&
         stored->retainers != NULL && stored->corrupt != NULL && stored->submitted != NULL &&
         stored->starts != NULL && stored->ends != NULL && stored->rivals != NULL &&
-        stored->other_stores != NULL)
+        stored->denied != NULL && stored->followed != NULL && stored->other_stores != NULL)
         return stored;
     hf_stored_roots_free(stored);
     return NULL;
@@ -89,6 +91,8 @@ void hf_stored_roots_forget(struct hf_stored_roots *stored)
     json_object_clear(stored->pointed);
     json_object_clear(stored->recorded);
     json_object_clear(stored->rivals);
+    json_object_clear(stored->denied);
+    json_object_clear(stored->followed);
     json_object_clear(stored->with_objects);
     json_object_clear(stored->borrowed);
     json_object_clear(stored->restored);
@@ -120,6 +124,8 @@ void hf_stored_roots_free(struct hf_stored_roots *stored)
     json_decref(stored->pointed);
     json_decref(stored->recorded);
     json_decref(stored->rivals);
+    json_decref(stored->denied);
+    json_decref(stored->followed);
     json_decref(stored->other_stores);
     json_decref(stored->with_objects);
     json_decref(stored->borrowed);

@@ -193,29 +193,6 @@ static enum hf_status note_unfollowed(struct hf_stored_roots *stored, const stru
     return json_object_set_nocheck(stored->unfollowed, note->job, text) == 0 ? HF_OK : HF_NO_MEMORY;
 }
 
-/* Whether the user has named a storage root above the directory, so that Flink's jobs are to be expected there. */
-static bool is_below_named_root(const struct searching *s, const char *uri)
-{
-    const char *name = hf_location_name(uri);
-    bool is_below = false;
-    const char *root;
-    json_t *is_named;
-
-    if (name[0] == '.' || strcmp(name, "lost+found") == 0 ||
-        hf_services_is_unrelated_directory(&s->stored->services, uri) ||
-        HF_MUTANT(named_roots_may_be_closed))
-        return false;
-    json_object_foreach(s->stored->known, root, is_named)
-    {
-        struct hf_location location;
-        if (is_below || !json_is_true(is_named))
-            continue;
-        is_below = !hf_location_init(&location, root) || hf_path_is_below(uri, location.resolved);
-        hf_location_release(&location);
-    }
-    return is_below;
-}
-
 static enum hf_status on_failure(void *arg, const char *directory, const struct hf_error *why)
 {
     struct searching *s = arg;
@@ -231,15 +208,10 @@ static enum hf_status on_failure(void *arg, const char *directory, const struct 
         s->denial = *why;
     } else if (json_is_true(json_object_get(s->stored->known, uri))) {
         hf_stored_note_unread(s->stored, uri, why);
-    } else if (hf_storage_is_denial(why) && is_below_named_root(s, uri)) {
-        struct hf_error closed;
-        hf_error_set(&closed, HF_UNAVAILABLE,
-                     "%.200s (if no job there uses these files, pass --unrelated %.200s, or name a "
-                     "narrower storage root)",
-                     why->text, uri);
-        hf_stored_note_unread(s->stored, uri, &closed);
     } else {
         hf_stored_note_hidden_ha(s->stored, uri, why);
+        if (hf_storage_is_denial(why) && !hf_stored_denials_note(s->stored, uri, why->text))
+            return HF_NO_MEMORY;
     }
     return HF_OK;
 }
@@ -288,6 +260,13 @@ static enum hf_status on_unfollowed(void *arg, const char *path)
     return s->links.failed;
 }
 
+static enum hf_status on_followed(void *arg, const char *path, const char *target)
+{
+    return hf_stored_denials_note_link(((struct searching *)arg)->stored, path, target)
+               ? HF_OK
+               : HF_NO_MEMORY;
+}
+
 static bool goes_on(void *arg)
 {
     const struct hf_stored_options *options = &((struct searching *)arg)->stored->options;
@@ -325,6 +304,7 @@ static void searching_init(struct searching *s, struct hf_stored_roots *stored, 
                                       .read = on_checkpoint,
                                       .failed = on_failure,
                                       .unfollowed = on_unfollowed,
+                                      .followed = on_followed,
                                       .enters = enters,
                                       .file = stored->reads_ha ? on_file : NULL,
                                       .go_on = goes_on,
@@ -345,9 +325,12 @@ static void report_link(const struct searching *s, const char *path)
         hf_error_set(&why, HF_FORBIDDEN,
                      "%.250s: the symbolic link leads to its parent directory %.150s", path,
                      target);
-    } else if (stat(path, &st) != 0 && lstat(path, &st) == 0) {
+    } else if (lstat(path, &st) == 0 && stat(path, &st) != 0) {
+        const bool is_closed = errno == EACCES;
         hf_error_set(&why, HF_FORBIDDEN, "%.250s: the symbolic link has no accessible target here",
                      path);
+        if (is_closed && !hf_stored_denials_note(s->stored, path, why.text))
+            hf_stored_note_unread(s->stored, path, &why);
     } else {
         return;
     }
@@ -366,6 +349,7 @@ static enum hf_status searching_end(struct searching *s, enum hf_status status,
         report_link(s, path);
         at += strlen(path) + 1;
     }
+    hf_stored_denials_settle(s->stored);
     hf_gc_search_release(&s->search);
     hf_buf_release(&s->links);
     hf_buf_release(&s->ha_files);

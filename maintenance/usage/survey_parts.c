@@ -1,5 +1,7 @@
 #include "maintenance/usage/survey_parts.h"
 
+#include "maintenance/roots/locations.h"
+#include "maintenance/storage/denial.h"
 #include "base/mutant.h"
 #include "base/text.h"
 #include "maintenance/inventory/tree/walker.h"
@@ -168,6 +170,21 @@ static enum hf_status on_entry(void *arg, const struct hf_gc_entry *entry)
     return w->visit(w->arg, &linked);
 }
 
+/* Whether --unrelated names a directory that may not be read. */
+static bool is_excluded(const struct hf_surveying *s, const char *path, const struct hf_error *why)
+{
+    char uri[HF_GC_FILES_PATH_MAX];
+    struct hf_location directory;
+
+    if (s->options->roots == NULL || !hf_storage_is_denial(why) ||
+        !hf_stored_uri(s->is.uri, path, uri) || !hf_location_init(&directory, uri))
+        return false;
+    const bool result =
+        hf_services_is_unrelated_directory(&s->options->roots->services, directory.resolved);
+    hf_location_release(&directory);
+    return result;
+}
+
 /* With `skips_state`, a job whose directory cannot be listed is still found, and the reader of its
  * checkpoints reports the failure. */
 static enum hf_status on_failure(void *arg, const struct hf_tree_directory *d,
@@ -179,7 +196,7 @@ static enum hf_status on_failure(void *arg, const struct hf_tree_directory *d,
         return why->status;
     if (d->is_named_job && w->s->options->skips_state)
         return w->visit(w->arg, &(struct hf_gc_entry){.path = d->path, .kind = HF_GC_DIRECTORY});
-    if (w->reports || w->s->blocked == NULL)
+    if ((w->reports || w->s->blocked == NULL) && !is_excluded(w->s, d->path, why))
         hf_surveying_skip(w->s, why->text, true);
     return HF_OK;
 }

@@ -131,6 +131,38 @@ class Users(Tree):
         others = {path: access(path) for path in entries(top) if access(path)[0] != user}
         self.check(not others, f"not owned by {user}: {others}")
 
+    def closed_team(self, closed):
+        """Returns a file of an ended job that a job in `teams/green` uses. `teams` is a link to another volume, in which `closed` is private."""
+        self.sandbox.reset({})
+        lent, = glob.glob(f"{self.ended_job()}/shared/*")
+        volume = f"{self.sandbox.work}/volumes/second"
+        os.makedirs(volume)
+        os.symlink(volume, f"{self.storage.root}/teams")
+        self.checkpoint(f"{self.storage.root}/teams/green/{JOB_B}", 2, [lent])
+        give(self.storage.root)
+        os.chown(f"{volume}/{closed}", OPERATOR, OPERATOR)
+        os.chmod(f"{volume}/{closed}", 0o700)
+        return lent
+
+    def test_a_closed_directory_behind_a_link_in_a_named_root_keeps_shared_files(self):
+        for closed in "green", ".", "..":
+            lent = self.closed_team(closed)
+            prune = "prune", self.cp1, *RETENTION, "--storage", self.storage.root, "--yes"
+            suggested = re.search(r"--unrelated ([^\s)]+)", self.run_as(FLINK, *prune, code=8).output)[1]
+            self.assert_exist(lent)
+            result = self.run_as(FLINK, *prune, "--unrelated", os.path.relpath(suggested, self.top))
+            self.assert_deleted(lent)
+            self.run_as(FLINK, *re.search("`holdfast (gc purge .*?)`", result.output)[1].split(), "--older-than", "0s", "--yes")
+
+    def test_a_closed_directory_in_the_cleaned_one_can_be_excluded(self):
+        job = self.ended_job()
+        give(self.storage.root)
+        os.mkdir(closed := f"{self.storage.root}/private", 0o700)
+        self.run_as(FLINK, "prune", self.storage.root, *RETENTION, "--yes", code=8)
+        self.assert_exist(f"{job}/chk-1/_metadata")
+        self.run_as(FLINK, "prune", self.storage.root, *RETENTION, "--yes", "--unrelated", closed)
+        self.assert_deleted(f"{job}/chk-1/_metadata")
+
     def test_root_undoes_a_retention(self):
         for in_hdfs in (False, True):
             self.sandbox.reset({}, in_hdfs=in_hdfs)

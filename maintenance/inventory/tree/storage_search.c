@@ -96,6 +96,13 @@ static enum hf_status on_unfollowed(void *arg, const char *path)
     return s->unfollowed != NULL ? s->unfollowed(s->arg, path) : HF_OK;
 }
 
+static enum hf_status on_followed(void *arg, const char *path, const char *target)
+{
+    const struct hf_gc_search *s = arg;
+
+    return s->followed != NULL ? s->followed(s->arg, path, target) : HF_OK;
+}
+
 static bool enters(void *arg, const char *path)
 {
     const struct hf_gc_search *s = arg;
@@ -120,6 +127,7 @@ enum hf_status hf_gc_search_add(struct hf_gc_search *search, const char *directo
                                              .visit = on_directory,
                                              .failed = on_failure,
                                              .unfollowed = on_unfollowed,
+                                             .followed = on_followed,
                                              .enters = enters,
                                              .go_on = goes_on,
                                              .arg = search};

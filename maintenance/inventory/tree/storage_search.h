@@ -33,6 +33,7 @@ struct hf_gc_search {
     enum hf_status (*file)(void *arg, const char *path);
     /* As in struct hf_tree_walk. May be NULL. */
     enum hf_status (*unfollowed)(void *arg, const char *path);
+    enum hf_status (*followed)(void *arg, const char *path, const char *target);
     /* False ends the search with HF_CANCELED. May be NULL. */
     bool (*go_on)(void *arg);
     void *arg;

@@ -352,7 +352,7 @@ static bool follow(struct visit *v, char out[HF_GC_FILES_PATH_MAX])
         HF_MUTANT(gc_skips_linked_neighbours))
         return false;
     if (w->files->ops->resolve(w->files, v->path, out) && !hf_path_is_below(v->node->path, out))
-        return true;
+        return w->followed == NULL || stop(v, w->followed(w->arg, v->path, out)) == HF_OK;
     if (w->unfollowed != NULL && v->node->is_deep && !v->is_repeated)
         stop(v, w->unfollowed(w->arg, v->path));
     return false;

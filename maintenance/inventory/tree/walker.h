@@ -59,6 +59,8 @@ struct hf_tree_walk {
     /* With HF_TREE_REFERENCES and `is_deep`, receives each link that leads to no directory, or to one
      * above itself. A failure ends the walk. */
     enum hf_status (*unfollowed)(void *arg, const char *path);
+    /* Receives each link that is followed. A failure ends the walk. May be NULL. */
+    enum hf_status (*followed)(void *arg, const char *path, const char *target);
     /* False: the subdirectory is skipped. */
     bool (*enters)(void *arg, const char *path);
     /* Called often. False ends the walk with HF_CANCELED. */
