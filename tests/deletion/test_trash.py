@@ -13,6 +13,7 @@ from tests.deletion.ha_store import GRAPH, Pointer
 from tests.deletion.programs import Fault
 from tests.deletion.scenario import JOB_A, JOB_B, PluginJob, Scenario
 from tests.deletion.storage import read
+from tests.lib import messages
 from tests.lib.failure import require
 
 
@@ -74,7 +75,7 @@ class NeededTrash(TrashScenario):
             self.reset()
             store, garbage = getattr(self, name), self.add_garbage()
             swept = self.prepare("gc", "run", "--job-folder", self.job_directory, *store.options, "--apply")
-            purge = re.search("`holdfast (gc purge .*?)`", swept.output)[1].split()
+            purge = re.search(messages.SUGGESTED_PURGE, swept.output)[1].split()
             checkpoint = self.checkpoint(f"{self.cp2}/{JOB_B}", 9, garbage[:1])
             self.store_job(store, "late", JOB_B, checkpoint)
             result = self.holdfast(*purge, "--older-than", "0s")

@@ -152,7 +152,7 @@ class Users(Tree):
             self.assert_exist(lent)
             result = self.run_as(FLINK, *prune, "--unrelated", os.path.relpath(suggested, self.top))
             self.assert_deleted(lent)
-            self.run_as(FLINK, *re.search("`holdfast (gc purge .*?)`", result.output)[1].split(), "--older-than", "0s", "--yes")
+            self.run_as(FLINK, *re.search(messages.SUGGESTED_PURGE, result.output)[1].split(), "--older-than", "0s", "--yes")
 
     def test_a_closed_directory_in_the_cleaned_one_can_be_excluded(self):
         job = self.ended_job()
