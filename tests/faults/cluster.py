@@ -27,8 +27,6 @@ APPLICATION = "org.apache.flink.container.entrypoint.StandaloneApplicationCluste
 LOST_NODE_DETECTION = "Holdfast: lost-node detection is active"
 #: Without it, a JobManager that receives SIGTERM stops logging before it gives up leadership.
 LOG_DURING_SHUTDOWN = "-Dlog4j.shutdownHookEnabled=false"
-#: On a busy machine, a JVM needs more than the default 10 s to start its RPC service. Flink's pekko.startup-timeout does not reach this setting.
-SLOW_START = "-Dpekko.remote.classic.startup-timeout=120s"
 #: Time for a new standby to finish starting, and for the plugin's warm-up.
 STANDBY_SETTLE_S = 5
 
@@ -131,7 +129,7 @@ class Cluster:
         dropper = proxies.ResponseDropper(host, self.service.address, self.service.tls_contexts()) if self.setup is Setup.LOST_RESPONSE else None
         with host.entered():
             jobmanager: flink.JobManager = self.flink.start_jobmanager(
-                f"-Djobmanager.rpc.address={host.address}", f"-Drest.address={host.address}", jvm_options=[LOG_DURING_SHUTDOWN, SLOW_START, *self._jvm_options],
+                f"-Djobmanager.rpc.address={host.address}", f"-Drest.address={host.address}", jvm_options=[LOG_DURING_SHUTDOWN, *self._jvm_options],
                 wrapper=("unshare", "--mount", "--propagation", "private"))
         self.hosts[jobmanager] = host
         if dropper:
@@ -141,7 +139,7 @@ class Cluster:
     def start_taskmanager(self) -> None:
         host = self.network.flink_host()
         with host.entered():
-            taskmanager = self.flink.start_taskmanager(f"-Dtaskmanager.host={host.address}", jvm_options=[SLOW_START, *self._jvm_options])
+            taskmanager = self.flink.start_taskmanager(f"-Dtaskmanager.host={host.address}", jvm_options=self._jvm_options)
         self.hosts[taskmanager] = host
         self.task_logs.append(LogFile(taskmanager.log))
 

@@ -13,7 +13,7 @@ from collections.abc import Iterator
 from pathlib import Path
 
 from tests.faults import priority, workers
-from tests.faults.cluster import POLL_S, RPC_PORT, SLOW_START, STANDBY_SETTLE_S, VERSION
+from tests.faults.cluster import POLL_S, RPC_PORT, STANDBY_SETTLE_S, VERSION
 from tests.faults.network import FLINK_SUBNET, Network
 from tests.faults.options import names_of
 from tests.faults.services import COLUMNS, HOLDFAST_COLUMNS, START_TIMEOUT_S, Service
@@ -58,7 +58,7 @@ class Contenders:
         options = {**service.flink_options(), "jobmanager.rpc.address": self.host.address, "jobmanager.rpc.port": RPC_PORT, "io.tmp.dirs": work / "tmp",
                    "high-availability.storageDir": (work / "ha").as_uri(), "holdfast.standby.warm-up": "false"}
         class_path = ":".join(map(str, [probes.compiled(SOURCE), *service.class_path(), f"{maven.flink_lib(VERSION)}/*"]))
-        self.process = Process(name, [flink.java(), "-Xmx256m", *flink.JAVA_OPTIONS, SLOW_START, f"-Dlog4j.configurationFile={FIXTURE}/log4j.properties", "-cp", class_path,
+        self.process = Process(name, [flink.java(), "-Xmx256m", *flink.JAVA_OPTIONS, f"-Dlog4j.configurationFile={FIXTURE}/log4j.properties", "-cp", class_path,
                                       "Contenders", clusters, *(f"{key}={value}" for key, value in options.items())], work / f"{name}.log")
         self._log = LogFile(self.process.log)
 

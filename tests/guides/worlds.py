@@ -29,7 +29,7 @@ from tests.guides.small_kube import SmallKube
 from tests.lib import flink_home, kube, maven, programs
 from tests.lib.azure import AzureServer
 from tests.lib.failure import Failure, require, wait_until
-from tests.lib.flink import java
+from tests.lib.flink import SLOW_START, java
 from tests.lib.gcs_identities import GoogleIdentities
 from tests.lib.gcs_strict import StrictGcs
 from tests.lib.hdfs import Hdfs
@@ -78,7 +78,7 @@ class World:
         self.mark = uuid.uuid4().hex  # in the environment of all that a reader starts
         self.prefix, self.path, self.values = [], [BUILD / "daemon", BUILD / "cli"], {}
         self.state, self.home = str(work / "state"), str(work / "home")
-        self.environment = {"HOME": self.home, "FLINK_PID_DIR": str(work), "JAVA_HOME": str(Path(java()).resolve().parents[1])}
+        self.environment = {"HOME": self.home, "FLINK_PID_DIR": str(work), "JVM_ARGS": SLOW_START, "JAVA_HOME": str(Path(java()).resolve().parents[1])}
         self._stack = contextlib.ExitStack()
 
     def __enter__(self):

@@ -42,7 +42,9 @@ PATIENT = {"pekko.ask.timeout": "120 s", "heartbeat.timeout": "180 s", "holdfast
 
 _OPENS = ["java.lang", "java.net", "java.io", "java.nio", "sun.nio.ch", "java.lang.reflect", "java.text", "java.time",
           "java.util", "java.util.concurrent", "java.util.concurrent.atomic", "java.util.concurrent.locks"]
-JAVA_OPTIONS = ["-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:-UsePerfData",
+#: On a busy machine, a JVM needs more than the default 10 s to start its RPC service. Flink's pekko.startup-timeout does not reach this setting.
+SLOW_START = "-Dpekko.remote.classic.startup-timeout=120s"
+JAVA_OPTIONS = ["-XX:+UseSerialGC", "-XX:TieredStopAtLevel=1", "-XX:-UsePerfData", SLOW_START,
                  "--add-exports=java.base/sun.net.util=ALL-UNNAMED",
                  "--add-exports=java.rmi/sun.rmi.registry=ALL-UNNAMED",
                  *[f"--add-opens=java.base/{package}=ALL-UNNAMED" for package in _OPENS]]
