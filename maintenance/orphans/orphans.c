@@ -729,8 +729,9 @@ void hf_orphans_add_roots(struct hf_orphans *o, enum hf_orphans_roots which, str
         add_gaps(o, roots);
     }
     hf_observation_release(&seen);
-    if (status == HF_OK && is_all && is_narrow && !widens &&
-        o->settings.workloads == HF_WORKLOAD_ROOTS_IN_MIRRORS)
+    /* The daemon's mirror can reuse any load that has read workloads. */
+    if (status == HF_OK && is_all && is_narrow && !widens && o->files == NULL &&
+        o->settings.workloads != HF_WORKLOAD_ROOTS_NONE)
         hf_flink_operator_add_restore_points(o->kube, roots);
     if (is_narrow && !widens)
         hf_roots_not_checked(roots, "Kubernetes namespaces other than %s", o->settings.namespace_);
