@@ -16,6 +16,7 @@
 #include "maintenance/sources/ha_roots.h"
 #include "maintenance/sources/yarn_starts.h"
 
+#include <errno.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -217,6 +218,22 @@ static bool is_active_application(const struct hf_cli *cli, const char *id)
     return application.state != HF_YARN_UNKNOWN;
 }
 
+/* False if the command searches no storage, or if a local path does not exist. */
+static bool excludes_directory(const struct hf_roots *roots, const char *value)
+{
+    char uri[HF_GC_FILES_PATH_MAX];
+    struct hf_location directory;
+    struct stat st;
+
+    if (!is_directory(value, uri) || !hf_location_init(&directory, uri))
+        return false;
+    const bool result =
+        hf_services_is_unrelated_directory(&roots->services, directory.resolved) &&
+        (directory.spelled[0] != '/' || lstat(directory.spelled, &st) == 0 || errno != ENOENT);
+    hf_location_release(&directory);
+    return result;
+}
+
 void hf_cli_check_unrelated(const struct hf_cli *cli, const struct hf_roots *roots)
 {
     for (size_t k = 0; k < cli->opt.unrelated.count; k++) {
@@ -228,7 +245,7 @@ void hf_cli_check_unrelated(const struct hf_cli *cli, const struct hf_roots *roo
             if (!hf_cli_stock_ha_is_source(cli) &&
                 cli->command->context_sources != HF_SOURCES_OF_ORPHANS)
                 hf_cli_warn("--unrelated %s has no effect without --kubernetes", cluster);
-        } else if (i == roots->count && !is_directory(cluster, (char[HF_GC_FILES_PATH_MAX]){0}) &&
+        } else if (i == roots->count && !excludes_directory(roots, cluster) &&
                    !is_active_application(cli, cluster))
             hf_cli_warn(
                 "--unrelated %s has no effect: no source lists a job of that cluster. Use "

@@ -63,10 +63,10 @@ struct hf_stored_roots {
     json_t *with_objects;
     /* As `recorded`, for the jobs that run on a source. */
     json_t *rivals;
-    /* For stored_denials.c: {directory that may not be read: cause} and {symbolic link: target}. */
-    json_t *denied, *followed;
     /* Those of them that are a restore path, or a checkpoint of another job than the directory's. */
     json_t *borrowed;
+    /* For stored_denials.c: {directory that may not be read: cause} and {symbolic link: target}. */
+    json_t *denied, *followed;
     /* The restore paths of unexplained job graphs, as {job ID in the path: {URI: true}}. */
     json_t *restored;
     /* The same by path, and without the restore paths of job graphs. */

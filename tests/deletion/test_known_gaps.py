@@ -198,6 +198,12 @@ class InaccessibleJobGraphs(WithRestrictions):
 
 
 class ClosedDirectories(Evidence):
+    def test_an_exclusion_that_cannot_apply_draws_a_warning(self):
+        self.lender(self.cp1)
+        sweep = "gc", "plan", "--job-folder", f"{self.cp1}/{JOB_A}"
+        for command, path, warns in (sweep, self.cp1, False), (sweep, self.cp1 + "x", True), (("orphans", "clean", "--all", "--kubernetes", "--yes"), self.cp1, True):
+            self.assertEqual(f"--unrelated {path} " in self.holdfast(*command, "--unrelated", path).output, warns, self.explain(path))
+
     def test_one_below_a_named_storage_root_keeps_shared_files(self):
         self.reset(in_bucket=True)
         lent, team = self.lender(self.cp1), self.uri(self.cp2)
