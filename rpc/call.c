@@ -567,6 +567,14 @@ static bool content_type_is(const char *value, const char *wanted)
            (value[n] == '\0' || value[n] == ';' || value[n] == ' ');
 }
 
+/* A proxy may replace User-Agent. */
+static const char *agent_of(const struct hf_http_exchange *req)
+{
+    const char *agent = hf_http_header(req, "holdfast-agent");
+
+    return agent != NULL ? agent : hf_http_header(req, "user-agent");
+}
+
 /* Whether a person is behind the request: our CLI says so, and so does the name of the program with
  * which people call a server by hand. The plugin sends its own name; older ones sent that of Java's
  * client. */
@@ -575,7 +583,7 @@ bool hf_call_is_of_person(const struct hf_http_exchange *req)
     static const char *const programs[] = {
         "curl/",           "Wget/",     "HTTPie/",          "xh/",
         "PostmanRuntime/", "insomnia/", "python-requests/", "Mozilla/"};
-    const char *agent = hf_http_header(req, "user-agent");
+    const char *agent = agent_of(req);
 
     if (hf_http_header(req, "holdfast-by-hand") != NULL)
         return true;
@@ -641,7 +649,7 @@ void hf_call_start(struct hf_call *call)
 
 bool hf_call_agent_has(const struct hf_call *call, const char *text)
 {
-    const char *agent = call->req != NULL ? hf_http_header(call->req, "user-agent") : NULL;
+    const char *agent = call->req != NULL ? agent_of(call->req) : NULL;
 
     return agent != NULL && strstr(agent, text) != NULL;
 }

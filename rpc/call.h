@@ -203,7 +203,7 @@ bool hf_sid_parse(const char *text, struct hf_session_id *out);
 /* Whether the request comes from the CLI or another tool rather than from the plugin. */
 bool hf_call_is_of_person(const struct hf_http_exchange *req);
 bool hf_call_is_of_plugin(const struct hf_call *call);
-/* Whether the client's User-Agent header contains this text. */
+/* Whether the client's Holdfast-Agent header, or without one its User-Agent header, contains this text. */
 bool hf_call_agent_has(const struct hf_call *call, const char *text);
 
 #endif

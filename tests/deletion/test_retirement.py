@@ -224,6 +224,12 @@ class Jars(Retirement):
         shown, listed = (self.daemon.call("GET", cluster_path(cluster) + path, headers={"User-Agent": "holdfast-flink"})[1] for path in ("", "/quarantines"))
         return shown["quarantines"] > 0, sorted(job for each in listed["quarantines"] for job in each["graphs"] + each["applications"])
 
+    def test_a_proxy_may_replace_the_user_agent(self):
+        PluginJob(self, "orders", JOB_A, self.cp1).session.close()
+        self.prepare("jobs", "delete", "orders", JOB_A, "--yes")
+        for headers, count in ({}, 0), ({"Holdfast-Agent": "holdfast-flink"}, 1):
+            self.assertEqual(len(self.daemon.call("GET", cluster_path("orders") + "/quarantines", headers={"User-Agent": "proxy", **headers})[1]["quarantines"]), count)
+
     def test_plugin_keeps_the_jars_of_every_kind_of_trash_entry(self):
         def discard():
             self.stopped(job_id=JOB_B, owner="second")

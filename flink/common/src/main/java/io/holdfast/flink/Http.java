@@ -32,7 +32,9 @@ final class Http {
         }
         head.append(to.prefix).append(path).append(" HTTP/1.1\r\nHost: ").append(to.authority);
         // Without the comment, the daemon writes the submission record of each job at once.
-        head.append("\r\nUser-Agent: holdfast-flink (submission-records)\r\n");
+        String agent = "holdfast-flink (submission-records)\r\n";
+        // A proxy may replace User-Agent.
+        head.append("\r\nUser-Agent: ").append(agent).append("Holdfast-Agent: ").append(agent);
         if (body != null || !method.equals("GET")) {
             head.append("Content-Length: ").append(body == null ? 0 : body.length).append("\r\n");
         }
