@@ -48,9 +48,11 @@ final class CheckpointObjects {
 
     CheckpointObjects(JobState job) {
         this.job = job;
-        this.directory = new Path(
-                HighAvailabilityServicesUtils.getClusterHighAvailableStoragePath(job.cluster.configuration),
-                "checkpoints_" + job.job.toHexString());
+        this.directory = directory(job.cluster, job.job.toHexString());
+    }
+
+    static Path directory(Cluster cluster, String job) {
+        return new Path(HighAvailabilityServicesUtils.getClusterHighAvailableStoragePath(cluster.configuration), "checkpoints_" + job);
     }
 
     /** Takes over the objects of the job's checkpoint list, and continues their series. Call before the first write. */

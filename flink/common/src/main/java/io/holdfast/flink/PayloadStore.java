@@ -128,6 +128,9 @@ public final class PayloadStore<T extends Serializable> implements StateHandleSt
             throw new IOException("Holdfast: job " + name + " is quarantined, and resumes as soon as its checkpoint can be read. To "
                     + "start from other state, submit it with a new job ID. Reason: " + quarantined.asText());
         }
+        if (kind.equals(GRAPHS)) {
+            MissingJobCheck.beforeSubmission(cluster, name, state);
+        }
         /* An unreadable payload counts as absent, so that a new submission replaces it. */
         put(name, InstantiationUtil.serializeObject(state), quarantined.isTextual() ? "any" : "absent",
                 kind.equals(GRAPHS) ? RunFacts.ofGraph(state, cluster.configuration) : null);

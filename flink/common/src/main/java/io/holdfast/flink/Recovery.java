@@ -88,6 +88,10 @@ public final class Recovery {
         return job == null ? null : job.facts.ofSavepoint();
     }
 
+    boolean hasCheckpoints(String job) throws IOException {
+        return !job(JobID.fromHexString(job)).list().path("checkpoints").isEmpty();
+    }
+
     void submitted(String job) throws HoldfastException {
         job(JobID.fromHexString(job)).isUnproven = true;
     }

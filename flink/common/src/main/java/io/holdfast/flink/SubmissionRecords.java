@@ -103,6 +103,13 @@ final class SubmissionRecords {
         return true;
     }
 
+    /** A record of the job that another store has written. Null: there is none, or this store has one too. */
+    FileStatus onlyOfOtherStore(String job) throws IOException {
+        List<FileStatus> files = storeId.isEmpty() ? List.of() : StateFiles.list(blobs("/job_" + job));
+        boolean hasOwn = files.stream().anyMatch(each -> each.getPath().getName().startsWith(PREFIX) && !isForeign(each));
+        return hasOwn ? null : files.stream().filter(this::isForeign).findFirst().orElse(null);
+    }
+
     private boolean isForeign(FileStatus file) {
         String name = file.getPath().getName();
         return name.startsWith(PREFIX) && !name.startsWith(PREFIX + storeId + "-");

@@ -2,6 +2,7 @@ package io.holdfast.flink;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
 import static org.junit.jupiter.api.Assertions.assertNotEquals;
+import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
 import org.apache.flink.api.common.JobID;
@@ -117,6 +118,57 @@ class SubmissionRecordTest extends Leading {
         submit("/savepoint");
         Await.until("the replacement", () -> !names().contains(recovered));
         assertEquals(Set.of(first, awaitRecord("/savepoint")), Set.copyOf(names()));
+    }
+
+    /** Returns the record of a store that has a checkpoint of the job. The daemon then has another store. */
+    private Path lostJob(String target) throws Exception {
+        Files.createFile(Files.createDirectories(storageDir.resolve("flink ha/test/checkpoints_" + NAME)).resolve("checkpoint-1"));
+        leadAgain("execution.target", target);
+        cluster.halt = () -> {
+            throw new IllegalStateException("halted");
+        };
+        return Files.createFile(Files.createDirectories(directory()).resolve("blob_holdfast-" + "5".repeat(32) + "-12345678-12345678"));
+    }
+
+    @Test
+    void an_application_exits_instead_of_starting_without_the_state_that_another_store_has() throws Exception {
+        Path record = lostJob("embedded");
+        assertEquals("halted", assertThrows(IllegalStateException.class, () -> submit("")).getMessage());
+        assertEquals(List.of(), List.copyOf(graphs().getAllHandles()));
+        Files.delete(record);
+        submit("");
+    }
+
+    @Test
+    void an_application_starts_from_a_restore_path_and_is_then_a_job_of_this_store() throws Exception {
+        lostJob("embedded");
+        submit("/savepoint");
+        awaitRecord("/savepoint");
+        graphs().releaseAndTryRemove(NAME);
+        submit("");
+    }
+
+    @Test
+    void an_application_starts_if_the_other_store_has_no_checkpoint() throws Exception {
+        lostJob("embedded");
+        Files.delete(storageDir.resolve("flink ha/test/checkpoints_" + NAME + "/checkpoint-1"));
+        submit("");
+        awaitRecord("");
+    }
+
+    @Test
+    void an_application_resumes_from_the_checkpoints_of_this_store() throws Exception {
+        add(store(), 1);
+        lostJob("embedded");
+        submit("");
+        awaitRecord("");
+    }
+
+    @Test
+    void a_session_accepts_a_job_that_another_store_has() throws Exception {
+        lostJob("remote");
+        submit("");
+        awaitRecord("");
     }
 
     @Test
