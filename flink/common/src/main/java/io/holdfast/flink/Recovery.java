@@ -348,6 +348,10 @@ public final class Recovery {
         JsonNode entries = seen.listed.path("checkpoints");
         List<JsonNode> candidates = candidates(entries);
         String why = entries.isEmpty() ? null : newestUnreadable(job.job, entries.get(entries.size() - 1), null);
+        /* Otherwise the checkpoint objects may be this store's. */
+        if (entries.isEmpty() && seen.listed.path("discards").isEmpty() && seen.listed.path("of_former_owners").isEmpty()) {
+            why = MissingJobCheck.whyNotRecoverable(cluster, id);
+        }
         for (int i = candidates.size() - 1; i >= 0 && why != null; i--) {
             try {
                 CheckpointReader.Loaded read = load(job, candidates.get(i), seen);

@@ -8,6 +8,7 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 import java.io.IOException;
+import java.io.InputStream;
 import java.io.OutputStream;
 import java.time.Duration;
 import java.util.Arrays;
@@ -19,6 +20,7 @@ import java.util.concurrent.CountDownLatch;
 import java.util.concurrent.ExecutorService;
 import java.util.concurrent.ThreadLocalRandom;
 import java.util.concurrent.TimeUnit;
+import java.util.stream.Collectors;
 
 /**
  * Writes a submission record for each job: a small file that shows the job's metadata store and its restore path to a cleanup that
@@ -103,11 +105,24 @@ final class SubmissionRecords {
         return true;
     }
 
-    /** A record of the job that another store has written. Null: there is none, or this store has one too. */
-    FileStatus onlyOfOtherStore(String job) throws IOException {
+    List<Path> ofOtherStores(String job) throws IOException {
         List<FileStatus> files = storeId.isEmpty() ? List.of() : StateFiles.list(blobs("/job_" + job));
-        boolean hasOwn = files.stream().anyMatch(each -> each.getPath().getName().startsWith(PREFIX) && !isForeign(each));
-        return hasOwn ? null : files.stream().filter(this::isForeign).findFirst().orElse(null);
+        return files.stream().filter(this::isForeign).map(FileStatus::getPath).collect(Collectors.toList());
+    }
+
+    boolean hasOwn(String job) throws IOException {
+        return StateFiles.list(blobs("/job_" + job)).stream().anyMatch(each -> each.getPath().getName().startsWith(PREFIX + storeId + "-"));
+    }
+
+    static boolean anyHasRestorePath(List<Path> records, String restorePath) throws IOException {
+        for (Path record : records) {
+            try (InputStream in = record.getFileSystem().open(record)) {
+                if (Client.JSON.readTree(in).path("restore_path").asText().equals(restorePath)) {
+                    return true;
+                }
+            }
+        }
+        return false;
     }
 
     private boolean isForeign(FileStatus file) {

@@ -149,6 +149,25 @@ class SubmissionRecordTest extends Leading {
     }
 
     @Test
+    void the_restore_path_from_which_the_other_store_started_the_job_is_no_choice() throws Exception {
+        Files.writeString(lostJob("embedded"), "{\"format\":1,\"restore_path\":\"/initial\"}");
+        assertEquals("halted", assertThrows(IllegalStateException.class, () -> submit("/initial")).getMessage());
+        submit("/chk-9");
+    }
+
+    @Test
+    void a_job_from_a_backup_without_its_checkpoints_is_not_recovered() throws Exception {
+        submit("");
+        awaitRecord("");
+        Path record = lostJob("embedded");
+        assertTrue(assertThrows(IOException.class, () -> graphs().getAllHandles()).getMessage().contains(record.getFileName().toString()));
+        leadAgain("execution.target", "remote");
+        assertEquals(List.of(), List.copyOf(graphs().getAllHandles()));
+        Files.delete(record);
+        assertEquals(List.of(NAME), List.copyOf(graphs().getAllHandles()));
+    }
+
+    @Test
     void an_application_starts_if_the_other_store_has_no_checkpoint() throws Exception {
         lostJob("embedded");
         Files.delete(storageDir.resolve("flink ha/test/checkpoints_" + NAME + "/checkpoint-1"));
