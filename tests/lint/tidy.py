@@ -47,7 +47,7 @@ def arguments():
     parser.add_argument("--build", metavar="DIR", default=os.path.join(ROOT, "build", "tidy"))
     parser.add_argument("--jobs", type=int, default=os.cpu_count() or 1)
     parser.add_argument("--since", metavar="REVISION")
-    parser.add_argument("--rotation", type=int, help="with --since: of the files that only include what changed, this share")
+    parser.add_argument("--rotation", type=int, help="with --since: only the most recently changed files, and this sample of the others")
     parser.add_argument("files", nargs="*")
     return parser.parse_args()
 
