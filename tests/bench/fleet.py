@@ -218,7 +218,7 @@ def bill(report: Report, protocol: str, args: argparse.Namespace, cleanup: conte
     others never. Its additional requests for each check are added to the other counts, at the default rate of checks.
     """
     count, started = min(1000, args.clusters), {}
-    for name, program, settings in (("peer", older.holdfastd(PEER)[0], dict[str, str]()), ("default", HOLDFASTD, dict[str, str]()),
+    for name, program, settings in (("peer", older.holdfastd(PEER, optimized=True)[0], dict[str, str]()), ("default", HOLDFASTD, dict[str, str]()),
                                     ("setting", HOLDFASTD, FEWEST_REQUESTS), ("checking", HOLDFASTD, {"verify.interval": "1m"})):
         site = Site(cleanup, protocol, program=program)
         started[name] = (site, site.start({"verify.interval": "0"} | settings), site.run(count))
@@ -250,7 +250,7 @@ def latency(report: Report, protocol: str, _args: argparse.Namespace, cleanup: c
     for name, count, interval in (("a lone commit", 1, "400ms"), ("a commit to a directory", 50, "1s")):
         with contextlib.ExitStack() as case:
             fleets = []
-            for program in (older.holdfastd(PEER)[0], HOLDFASTD):
+            for program in (older.holdfastd(PEER, optimized=True)[0], HOLDFASTD):
                 site = Site(case, protocol, program=program)
                 site.start(NO_BACKGROUND_WORK | ({"store": f"file://{site.work}/store"} if count > 1 else {}))
                 fleets.append(site.run(count, interval=interval, bucket=0))

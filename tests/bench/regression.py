@@ -82,7 +82,7 @@ def main() -> int:
     disk.add_option(parser)
     args = parser.parse_args()
     result: dict[str, Any] = {"against": args.against, "files": disk.checked(args)}
-    builds = [Build(args.against, older.build(args.against), older.plugin_jar(args.against)), Build("this build", BUILD, maven.plugin_jar_for_1_20())]
+    builds = [Build(args.against, older.build(args.against, optimized=True), older.plugin_jar(args.against)), Build("this build", BUILD, maven.plugin_jar_for_1_20())]
     with reported(args.json, result), tempfile.TemporaryDirectory(prefix="holdfast-bench-") as work:
         times = result["running_ms"] = failovers(builds, args.rounds, args.kills)
         rates = result["commits_per_second"] = commits(builds, Path(work), args.seconds)

@@ -23,15 +23,16 @@ def commit_of(name):
     return done.stdout.strip()
 
 
-def build(name):
-    """A directory that has PROGRAMS at the same paths as a build directory."""
+def build(name, optimized=False):
+    """A directory that has PROGRAMS at the same paths as a build directory. Only benchmarks require optimization, which doubles the build time."""
     commit = commit_of(name)
-    return cache.kept(f"programs-{commit[:12]}", lambda scratch: _build(commit, scratch))
+    options = [] if optimized else ["-DCMAKE_BUILD_TYPE=Debug", "-DCMAKE_C_FLAGS_DEBUG=-O0"]
+    return cache.kept(f"programs-{commit[:12]}{'' if optimized else '-O0'}", lambda scratch: _build(commit, scratch, options))
 
 
-def holdfastd(name):
+def holdfastd(name, optimized=False):
     """(path of the program, id of the commit)"""
-    return build(name) / "daemon" / "holdfastd", commit_of(name)
+    return build(name, optimized) / "daemon" / "holdfastd", commit_of(name)
 
 
 def plugin_jar(name):
@@ -63,7 +64,6 @@ def _unpack(commit, scratch, *paths):
 
 
 def _compile(commit, scratch, options, targets):
-    """The compiler options and the relative path of the build directory are the runner's, so that ccache has the unchanged files."""
     tree = _unpack(commit, scratch)
     directory = tree / "build" / "release"
     _run(commit, ["cmake", "-G", "Ninja", "-S", tree, "-B", directory, "-DCMAKE_BUILD_TYPE=RelWithDebInfo", "-DHF_TESTS=OFF",
@@ -72,8 +72,8 @@ def _compile(commit, scratch, options, targets):
     return directory
 
 
-def _build(commit, scratch):
-    directory = _compile(commit, scratch, [], ["--target", "holdfastd", "holdfast"])
+def _build(commit, scratch, options):
+    directory = _compile(commit, scratch, options, ["--target", "holdfastd", "holdfast"])
     for program in PROGRAMS:
         os.renames(directory / program, scratch / "programs" / program)
     return scratch / "programs"
