@@ -29,13 +29,13 @@ class Quantity(NamedTuple):
     proves: str
 
 
-# Both profiles run every store and every planted defect. They differ in these repetitions, in ROTATIONS and in ALTERNATIVES.
+# The profiles differ in these repetitions, in ROTATIONS and in ALTERNATIVES.
 QUANTITIES = {
     "fuzz": Quantity("--effort=2", "--effort=40", "ci: each decoder takes its seed inputs and their nearest mutations; long: deeper paths"),
     "detector_seeds": Quantity(30000, 1000000, "ci: each fault meets each configuration; long: rare timings of overlapping faults"),
     "failsafe_seeds": Quantity(500, 50000, "ci: adoptions and resumed leaderships under each kind of fault; long: three leaders in a rare order"),
     "sim_seeds": Quantity(10000, 200000, "ci: each kind of fault meets each state often; long: what needs three of them in one order"),
-    "stride": Quantity(5, 1, "ci: every fifth case of a sweep, such as over failing calls, options or alert rules, from an offset that the commit selects; long: all"),
+    "stride": Quantity(5, 1, "ci: every fifth case of a sweep, such as over failing calls, options or planted defects, from an offset that the commit selects; long: all"),
     "gc_seeds": Quantity(500, 5000, "ci: each defect of the collection is found; long: rare orders of failovers and deletions"),
     "deletion_seeds": Quantity(100, 2000, "ci: every step and feature of the generator occurs; long: faults that need several features"),
     "lifecycle_seeds": Quantity(20, 150, "ci: with the named cases, each snapshot kind, backend, claim mode and end of a job occurs; long: their combinations"),
@@ -67,10 +67,11 @@ QUANTITIES = {
     "soak_losses": Quantity("12", "4,6,8,10,12,14,16,18", "the same for packet loss of so many seconds"),
     "soak_probes": Quantity("blocked", "allowed,blocked", "ci: without the evidence of probes; long: also with it"),
     "guides": Quantity("", "--all", "ci: the short guides; long: also those for a standalone cluster and the operator"),
+    "guide_stride": Quantity(3, 1, "ci: every third of these guides, from an offset that the commit selects; long: all"),
     "guide_needs": Quantity("", "operator,kube-apiserver,kubectl,flink-kubernetes-1.20", "the supplies that only the long guides use"),
     "fault_needs": Quantity("", "kube-apiserver,flink-kubernetes-1.20", "the supplies of the Kubernetes HA column"),
     "campaign_needs": Quantity("", "flink-2.3,flink-gcs-1.20,fake-gcs-server,flink-azure-2.3,azurite", "the supplies of campaign_places"),
-    "model_again": Quantity("", "--again", "ci: models and rules that changed are searched whole; long: all of them"),
+    "model_again": Quantity("", "--again", "ci: the models that have changed since the last long run, and a sample of the others; long: all of them"),
 }
 
 
@@ -124,6 +125,10 @@ ALTERNATIVES = (
     ("broken connections", "fault soak"),
     ("orphan story", "owners, Flink 2.3"),
     tuple(table.OPERATOR_RUNS),
+    ("contract, GCS", "contract, Azurite"),
+    # Each sanitizer build compiles the whole product. These two rows are aligned, so a commit requires only one build with ASan.
+    ("unit, ASan+UBSan", "fuzz"),
+    ("contract, ASan+UBSan", "threads, TSan"),
 )
 
 
@@ -141,9 +146,10 @@ def values(profile: str, rotation: int) -> dict[str, str]:
         chosen[name] = variants.of[rotation % len(variants.of)] if profile == "ci" else ",".join(variants.of)
     chosen["rotation"] = str(rotation)
     chosen["sim_from"] = str(1 + rotation * int(chosen["sim_seeds"]) % SIM_SEEDS if profile == "ci" else 1)
-    # What clang-tidy found clean in a long run is clean until it changes.
-    commit = long_run.passed_at(LONG_RUN, "clang-tidy")
-    chosen["tidy_since"] = f"--since={commit.removesuffix('-dirty')}" if commit and profile == "ci" else ""
+    # The result of a static check in a long run is valid until its input changes.
+    for name, suite in (("tidy_since", "clang-tidy"), ("model_since", "model")):
+        commit = long_run.passed_at(LONG_RUN, suite)
+        chosen[name] = f"--since={commit.removesuffix('-dirty')}" if commit and profile == "ci" else ""
     chosen["tidy_rotation"] = f"--rotation={rotation}" if chosen["tidy_since"] else ""
     if "HF_FUZZ_SECONDS" in os.environ:
         chosen["fuzz"] = f"--seconds={os.environ['HF_FUZZ_SECONDS']}"

@@ -52,9 +52,9 @@ def ctest(folder: str, label: str) -> list[str]:
     return ["ctest", "--test-dir", "{build}/" + folder, "-L", label, "--no-tests=error", "-V", "-j", "{jobs}"]
 
 
-def sampled(command: list[str]) -> list[str]:
+def sampled(command: list[str], stride: str = "{stride}") -> list[str]:
     """In the ci profile, the sweeps of this command visit only a part of their cases. See seeds.sample()."""
-    return ["env", "HF_STRIDE={stride}", *command]
+    return ["env", f"HF_STRIDE={stride}", *command]
 
 
 def pytest(*arguments: str) -> list[str]:
@@ -426,7 +426,7 @@ SUITES = [
           pytest("tests/deletion", "--ignore=tests/deletion/test_imports.py", "--ignore=tests/deletion/test_agreement.py"), "",
           "no command or daemon task deletes what a job needs, in the smallest history of each fault"),
     Suite("deletion", "deletion, planted defects", "integration", "release", "junit", 600,
-          script("tests/deletion/mutants.py"), "",
+          sampled(script("tests/deletion/mutants.py")), "",
           "each planted defect of the deletion code fails a case that passes without it"),
     Suite("deletion", "deletion, fixed histories", "integration", "release", "junit", 900,
           script("tests/deletion/generate.py", "--from", "1", "--seeds", "{deletion_seeds}", "--jobs", "{jobs}"), "",
@@ -492,7 +492,7 @@ SUITES = [
           pytest("tests/guides/test_coverage.py"), "",
           "every guide has a test, and the long profile runs all of them"),
     Suite("guides", "guides", "integration", "release", "junit", 1800,
-          script("tests/guides/follow.py", "{guides}"),
+          sampled(script("tests/guides/follow.py", "{guides}"), "{guide_stride}"),
           "flink-1.20 flink-home flink-s3-1.20 hadoop kdc plugin versitygw curl packaging zookeeper {guide_needs} root",
           "the commands of the guides work beside other clusters that share their storage directories, and leave those clusters unchanged"),
     Suite("verdicts", "verdicts, matrix", "quick", "release", "junit", 300,
@@ -522,7 +522,7 @@ SUITES = [
           script("tests/sim/run.py", "--program", "{build}/release/tests/sim/hf_sim", "sim", "--class", "failsafe",
                  "--seeds", "{failsafe_seeds}", "--from", "{sim_from}"), "", "a successor recovers all that a leader has confirmed through records, and only the last leader resumes"),
     Suite("mutants", "mutants", "integration", "release", "junit", 1200,
-          script("tests/sim/run.py", "--program", "{build}/release/tests/sim/hf_sim", "mutants"), "",
+          sampled(script("tests/sim/run.py", "--program", "{build}/release/tests/sim/hf_sim", "mutants")), "",
           "each of the deliberate defects in the cores is caught by the simulator within 15,000 seeds"),
     Suite("threads", "threads, TSan", "integration", "tsan", "junit", 600,
           [*ctest("tsan", "threads"), "--output-junit", "{results}/ctest.xml"], "",
@@ -531,7 +531,7 @@ SUITES = [
           script("tests/fuzz/run.py", "--build", "{build}/fuzz", "{fuzz}", "--jobs", "{jobs}"), "",
           "no input breaks a decoder or the HTTP server; what is accepted is written again byte for byte"),
     Suite("model", "model", "integration", None, "junit", 1200,
-          script("tests/model/check.py", "{model_again}"), "spin",
+          sampled(script("tests/model/check.py", "{model_again}", "{model_since}")), "spin",
           "the rules of the commit protocol hold in every order of events; each deliberate defect is found"),
     Suite("model", "model, large", "long", None, "junit", 1200,
           script("tests/model/check.py", "--large"), "spin",

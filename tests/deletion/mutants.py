@@ -11,7 +11,7 @@ from pathlib import Path
 
 from tests.deletion.sandbox import Sandbox
 from tests.deletion.scenario import Scenario
-from tests.lib import junit
+from tests.lib import junit, seeds
 from tests.lib.paths import BUILD
 
 DIRECTORY = Path(__file__).parent
@@ -83,9 +83,12 @@ def main() -> int:
     parser.add_argument("--search", action="store_true", help="try every named case instead of the recorded one, and print a line for mutants.txt")
     args = parser.parse_args()
     existing, records, cases = planted(), recorded(), named_cases()
+    required = sorted(existing - simulated() | records.keys())
+    # A mutant without a case, or a case without a mutant, fails in every sample.
+    unmatched = [mutant for mutant in required if mutant not in existing or mutant not in records]
     results, sandbox = junit.Results("deletion-mutants"), Sandbox()
     try:
-        for mutant in args.mutants or sorted(existing - simulated() | records.keys()):
+        for mutant in args.mutants or sorted({*seeds.sample(required), *unmatched}):
             case = records.get(mutant)
             if mutant not in existing:
                 problem = "no source file contains this mutant"

@@ -17,7 +17,7 @@ import time
 from pathlib import Path
 
 from tests.guides import markdown, worlds
-from tests.lib import junit
+from tests.lib import junit, seeds
 from tests.lib.failure import Failure, require
 from tests.lib.paths import ROOT
 from tests.lib.rig import main_guard, write_json
@@ -242,7 +242,7 @@ def main():
     self_test()
     newcomer_pages()
     report, results = {}, junit.Results("guides")
-    chosen = args.guides or default_guides(args.all)
+    chosen = args.guides or seeds.sample(default_guides(args.all))
     unknown = [name for name in chosen if name not in pages]
     require(not unknown, f"there is no guide {unknown}")
     chosen = list(dict.fromkeys(pages[name] for name in chosen))

@@ -1,6 +1,7 @@
 """Checks the models of docs/model with spin: the rules hold, every deliberate defect is found.
 
-  python3 -m tests.model.check                bounded, complete searches: what CI runs
+  python3 -m tests.model.check                bounded, complete searches
+  python3 -m tests.model.check --since COMMIT with HF_STRIDE, a sample of the searches of models that are unchanged since COMMIT: what CI runs
   python3 -m tests.model.check --large        the larger ones (minutes, up to 6 GB)
   python3 -m tests.model.check --only TEXT    those whose line contains TEXT
   python3 -m tests.model.check --again        also those whose search was complete before, with the same model and the same checker
@@ -19,8 +20,10 @@ import tempfile
 import time
 from pathlib import Path
 
+from tests.lib import seeds
 from tests.lib.junit import Results
 from tests.lib.marks import Marks
+from tests.lint import changed
 
 ROOT = os.path.dirname(os.path.dirname(os.path.dirname(os.path.abspath(__file__))))
 MODELS = os.path.join(ROOT, "docs", "model")
@@ -238,15 +241,23 @@ def search(outcome, large):
         outcome.seconds = time.monotonic() - start
 
 
+def affected(rows, revision):
+    """All searches of the models that have changed since the revision, and a sample of the others."""
+    changes, sample = changed.changed_since(ROOT, revision), seeds.sample(rows)
+    return [row for row in rows if changes is None or f"docs/model/{row[0]}.pml" in changes or row in sample]
+
+
 def main():
     parser = argparse.ArgumentParser()
     parser.add_argument("--large", action="store_true")
     parser.add_argument("--only", default="")
     parser.add_argument("--again", action="store_true")
+    parser.add_argument("--since")
     parser.add_argument("--json")
     parser.add_argument("--table", action="store_true")
     arguments = parser.parse_args()
     rows = [row for row in (LARGE if arguments.large else CHECKS) if arguments.only in " ".join(row)]
+    rows = affected(rows, arguments.since) if arguments.since else rows
     outcomes, results = [], Results("model")
     SEARCHED.forget_old()
     with concurrent.futures.ThreadPoolExecutor(1 if arguments.large else 2) as pool:

@@ -33,7 +33,7 @@ COLLECTED = ("tests/unit/test_*.c", "tests/crash/test_*.c", "tests/sim/*.c", "te
 
 def files_of(suite):
     """The Python files that a command names."""
-    command = suite.command[len(table.sampled([])):] if suite.command[:2] == table.sampled([]) else suite.command
+    command = suite.command[len(table.sampled([])):] if suite.command[0] == "env" else suite.command
     if command[:3] == table.pytest():
         paths = [ROOT / word for word in command[3:] if word.startswith("tests/")]
         found = [file for path in paths for file in (path.glob("test_*.py") if path.is_dir() else [path])]
@@ -140,6 +140,11 @@ def test_the_rotations_cover_every_suite_and_variant_of_ci():
             if suite.name in rotations and "{" + name + "}" in " ".join(suite.command):
                 assert {values("ci", rotation)[name] for rotation in rotations[suite.name]} == set(variants.of), suite.name
     assert {name for row in profiles.ALTERNATIVES for name in row} <= {suite.name for suite in table.SUITES if suite.level == "integration"}
+
+
+def test_a_commit_requires_one_build_with_asan():
+    for rotation in range(0, 4 * profiles.PERIOD, profiles.PERIOD):
+        assert len({suite.build for suite in suites.select(["integration"], rotation).suites} & {"asan", "fuzz"}) == 1
 
 
 def test_names_select_levels_groups_suites_and_tools():

@@ -3,6 +3,7 @@
 #include "base/mutant.h"
 
 #include "sim.h"
+#include "tests/lib/stride.h"
 
 #include <inttypes.h>
 #include <signal.h>
@@ -115,7 +116,7 @@ static void mutants_work(struct shared *s, struct worker *w, const char *only, u
         if (i >= mutant_count)
             return;
         struct mutant_result *result = &s->results[i];
-        if (only != NULL && strcmp(only, mutants[i].name) != 0)
+        if (only != NULL ? strcmp(only, mutants[i].name) != 0 : i % stride_step() != stride_first())
             continue;
         double start = seconds_now();
         options->detector = strcmp(mutants[i].where, "election/detector.c") == 0;
