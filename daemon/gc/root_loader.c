@@ -155,7 +155,12 @@ uint64_t hf_root_loader_reused_at(void *slot, uint64_t rejected_until)
 
 static enum hf_status load_for_mirror(void *slot, struct hf_roots *out, struct hf_error *err)
 {
-    return load_external(slot, HF_WORKLOAD_ROOTS_IN_MIRRORS, out, err);
+    static atomic_flag has_warned = ATOMIC_FLAG_INIT;
+    const enum hf_status status = load_external(slot, HF_WORKLOAD_ROOTS_IN_MIRRORS, out, err);
+
+    if (status == HF_OK && out->not_checked[0] != '\0' && !atomic_flag_test_and_set(&has_warned))
+        hf_log_warn("mirror.not_checked", "cause=%s", hf_log_quote(out->not_checked).text);
+    return status;
 }
 
 static enum hf_status load_all(void *slot, struct hf_roots *out, struct hf_error *err)

@@ -384,6 +384,7 @@ class JobsFromMirrors(MirrorScenario):
 
     def test_a_daemon_that_scans_one_namespace_keeps_a_restore_point_that_another_one_names(self):
         self.test_the_daemon_keeps_a_restore_point_that_a_stopped_workload_names({"orphans.kubernetes.namespace": "empty"})
+        self.assertEqual(read(self.daemon.log).count(b"mirror.not_checked"), 1)
 
     def test_the_daemon_keeps_a_restore_point_that_a_stopped_workload_names(self, settings=None):
         self.sandbox.reset({"mirror.target": self.to, "mirror.clusters": "default/blue", "mirror.keep": "1",
