@@ -953,6 +953,7 @@ paths:
                         quarantined: {type: string, nullable: true}
                         written_by_ms: {type: integer}
                       additionalProperties: true
+                  from_backup: {type: boolean}
                   revision: {type: integer}
                 additionalProperties: true
         default:
