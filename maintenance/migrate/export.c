@@ -415,11 +415,12 @@ enum hf_status hf_export_check_results(struct hf_export *x, const struct hf_evid
         else if (store->configured)
             status = check_default_location(x, &evidence->cluster, store, err);
         else if (store->assumed && (!store->application || json_array_size(x->applications) > 0))
-            status = not_checked(x, what, option,
-                                 "the cluster's value is unknown, so the default location was "
-                                 "assumed. If the option is set, " HF_RESULTS_REMEDY
-                                 ", or an ended job can run again",
-                                 err);
+            status =
+                not_checked(x, what, option,
+                            "the cluster's value is unknown, so the default location was "
+                            "assumed. If the option is set, " HF_RESULTS_REMEDY
+                            ", or keep the option at the target so that no ended job runs again",
+                            err);
     }
     return status;
 }

@@ -35,7 +35,7 @@ import java.util.regex.Pattern;
 final class CheckpointObjects {
     private static final Logger LOG = LoggerFactory.getLogger(CheckpointObjects.class);
     /** checkpoint-ID-SERIES-TOKEN-RANDOM. Released sweeps delete unreferenced files with Flink's own names, but not these. */
-    private static final Pattern NAME = Pattern.compile("checkpoint-\\d+-([0-9a-f]{12})-(\\d{1,18})-[0-9a-f]{8}");
+    private static final Pattern NAME = Pattern.compile("checkpoint-(?<id>\\d+)-(?<series>[0-9a-f]{12})-(?<token>\\d{1,18})-[0-9a-f]{8}");
     private static final int SERIES_DIGITS = 12;
     /** As many as Flink's own HA services make. */
     private static final int WRITE_ATTEMPTS = 10;
@@ -55,6 +55,26 @@ final class CheckpointObjects {
         return new Path(HighAvailabilityServicesUtils.getClusterHighAvailableStoragePath(cluster.configuration), "checkpoints_" + job);
     }
 
+    /** Null: the entry has no object, or one that Flink's own HA has written. */
+    static String seriesOf(JsonNode entry) {
+        String object = CheckpointCodec.objectOf(entry);
+        Matcher name = NAME.matcher(object.substring(object.lastIndexOf('/') + 1));
+        return name.matches() ? name.group("series") : null;
+    }
+
+    /** The highest checkpoint ID among the objects of the entry's run, or -1. If its series is unknown, every object counts. */
+    static long newestOfRun(Cluster cluster, String job, JsonNode entry) throws IOException {
+        String series = seriesOf(entry);
+        long newest = -1;
+        for (FileStatus each : StateFiles.list(directory(cluster, job))) {
+            Matcher name = NAME.matcher(each.getPath().getName());
+            if (name.matches() && (series == null || series.equals(name.group("series")))) {
+                newest = Math.max(newest, Long.parseLong(name.group("id")));
+            }
+        }
+        return newest;
+    }
+
     /** Takes over the objects of the job's checkpoint list, and continues their series. Call before the first write. */
     void adopt(JsonNode listed) throws IOException {
         for (String field : List.of("discards", "checkpoints")) {
@@ -64,7 +84,7 @@ final class CheckpointObjects {
                 Matcher name = NAME.matcher(file == null ? "" : file.getName());
                 if (name.matches() && isInDirectory(file)) {
                     committed.put(entry.path("id").asLong(), file);
-                    series = name.group(1);
+                    series = name.group("series");
                     ownSeries.add(series);
                 }
             }
@@ -162,7 +182,7 @@ final class CheckpointObjects {
         try {
             for (FileStatus each : StateFiles.list(directory)) {
                 Matcher name = NAME.matcher(each.getPath().getName());
-                if (name.matches() && ownSeries.contains(name.group(1)) && Long.parseLong(name.group(2)) <= newestToken
+                if (name.matches() && ownSeries.contains(name.group("series")) && Long.parseLong(name.group("token")) <= newestToken
                         && !except.contains(name.group())) {
                     delete(each.getPath());
                 } else {

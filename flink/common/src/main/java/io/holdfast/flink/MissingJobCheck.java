@@ -2,6 +2,7 @@ package io.holdfast.flink;
 
 import org.apache.flink.configuration.CheckpointingOptions;
 import org.apache.flink.core.fs.Path;
+import org.apache.flink.shaded.jackson2.com.fasterxml.jackson.databind.JsonNode;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -9,7 +10,6 @@ import java.io.IOException;
 import java.io.InterruptedIOException;
 import java.time.Duration;
 import java.util.List;
-import java.util.concurrent.Callable;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
@@ -17,66 +17,103 @@ import java.util.concurrent.TimeoutException;
 import java.util.stream.Collectors;
 
 /**
- * After a mistyped store path, a wrong endpoint or the restore of an old backup, the daemon lacks a job or its checkpoints. The job
- * would start without that state, although the storage shows that another metadata store has it.
+ * After a mistyped store path, a wrong endpoint or the restore of an old backup, the daemon lacks a job or its newest checkpoints. The
+ * job would start without that state, although the storage shows that another metadata store has it.
  */
 final class MissingJobCheck {
     private static final Logger LOG = LoggerFactory.getLogger(MissingJobCheck.class);
-    /** The dispatcher's main thread waits for this and then for the write of the job graph. */
-    private static final Duration STORAGE_WAIT = Duration.ofSeconds(3);
+    /** Below the default of client.timeout, after which an application fails and deletes its files. */
+    private static final Duration SUBMISSION_WAIT = Duration.ofSeconds(40);
+
+    /** Returns why the job must not start, or null. */
+    private interface Search {
+        String run() throws IOException;
+    }
 
     private MissingJobCheck() {}
 
     /**
-     * An application submits its job again whenever the daemon does not have it. A restore path shows the user's choice only if the
-     * other store's job did not start from it too. A failed submission would end the application and delete its files, so this exits.
+     * An application submits its job again whenever the daemon does not have it. A failed submission would end the application and
+     * delete its files, so this exits. It blocks the dispatcher's main thread, as the write of a job graph does on Flink's own HA.
      */
     static void beforeSubmission(Cluster cluster, String job, Object graph) throws IOException {
         String restorePath = RunFacts.restorePath(graph);
         if (!cluster.isApplication() || restorePath == null) {
             return;
         }
-        String why = search(cluster, job, () -> {
-            List<Path> records = cluster.submissions.ofOtherStores(job);
-            boolean isChosen = records.isEmpty() || cluster.submissions.hasOwn(job)
-                    || (!restorePath.isEmpty() && !SubmissionRecords.anyHasRestorePath(records, restorePath));
-            return isChosen ? List.of() : records;
-        });
-        if (why != null && !cluster.recovery.hasCheckpoints(job)) {
-            cluster.exit(why);
-        }
-    }
-
-    /** For a job whose graph the daemon has, without a checkpoint. Null: it can be recovered. */
-    static String whyNotRecoverable(Cluster cluster, String job) throws IOException {
-        return search(cluster, job, () -> cluster.submissions.ofOtherStores(job));
-    }
-
-    private static String search(Cluster cluster, String job, Callable<List<Path>> otherRecords) throws IOException {
-        FutureTask<String> search = new FutureTask<>(() -> {
-            List<Path> records = otherRecords.call();
-            return records.isEmpty() || StateFiles.list(CheckpointObjects.directory(cluster, job)).isEmpty()
-                    ? null : reason(cluster, job, records);
-        });
+        JsonNode listed = cluster.recovery.list(job);
+        FutureTask<String> search = new FutureTask<>(() -> search(job, () -> listed.path("checkpoints").isEmpty()
+                ? whyWithoutState(cluster, job, unchosenRecords(cluster, job, restorePath)) : whyOutdated(cluster, job, listed)));
         Cluster.threads("holdfast-missing-job").newThread(search).start();
+        String why;
         try {
-            return search.get(STORAGE_WAIT.toMillis(), TimeUnit.MILLISECONDS);
+            why = search.get(SUBMISSION_WAIT.toMillis(), TimeUnit.MILLISECONDS);
         } catch (ExecutionException | TimeoutException e) {
-            LOG.warn("Holdfast: job {} starts, but high-availability.storageDir was not checked for its state in another metadata "
-                    + "store: {}", job, e.toString());
-            return null;
+            why = "high-availability.storageDir did not respond within " + SUBMISSION_WAIT.toSeconds() + " s, so it is unknown whether "
+                    + "another metadata store has state of job " + job + ". The next start repeats the check";
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
             throw new InterruptedIOException("the check of job " + job + " was interrupted");
         }
+        if (why != null) {
+            cluster.exit(why);
+        }
     }
 
-    private static String reason(Cluster cluster, String job, List<Path> records) {
-        String directory = cluster.configuration.getOptional(CheckpointingOptions.CHECKPOINTS_DIRECTORY).orElse("CHECKPOINT_DIRECTORY");
+    /** For a job whose graph the daemon has. Null: it can be recovered. The caller limits the time. */
+    static String whyNotRecoverable(Cluster cluster, String job, JsonNode listed) {
+        if (!listed.path("checkpoints").isEmpty()) {
+            return search(job, () -> whyOutdated(cluster, job, listed));
+        }
+        boolean mayOwnObjects = !listed.path("discards").isEmpty() || !listed.path("of_former_owners").isEmpty();
+        return mayOwnObjects ? null : search(job, () -> whyWithoutState(cluster, job, cluster.submissions.ofOtherStores(job)));
+    }
+
+    /** Flink does not require the permission to list the directory, so a job must start without it. */
+    private static String search(String job, Search search) {
+        try {
+            return search.run();
+        } catch (IOException | RuntimeException e) {
+            LOG.warn("Holdfast: job {} starts, but high-availability.storageDir was not checked for its state in another metadata "
+                    + "store: {}", job, e.toString());
+            return null;
+        }
+    }
+
+    /** A restore path shows the user's choice only if the other store's job did not start from it too. */
+    private static List<Path> unchosenRecords(Cluster cluster, String job, String restorePath) throws IOException {
+        List<Path> records = cluster.submissions.ofOtherStores(job);
+        boolean isChosen = records.isEmpty() || cluster.submissions.hasOwn(job)
+                || (!restorePath.isEmpty() && !SubmissionRecords.anyHasRestorePath(records, restorePath));
+        return isChosen ? List.of() : records;
+    }
+
+    private static String whyWithoutState(Cluster cluster, String job, List<Path> records) throws IOException {
+        if (records.isEmpty() || StateFiles.list(CheckpointObjects.directory(cluster, job)).isEmpty()) {
+            return null;
+        }
         return "job " + job + " would start without its latest state, although another metadata store has checkpoints of it. Check "
-                + HoldfastOptions.ENDPOINTS.key() + " and the daemon's store setting. If that store is lost, stop the TaskManagers, "
-                + "delete the job if `holdfast jobs` lists it, and start it from the checkpoint that `holdfast recover " + directory + " "
-                + job + "` names. To start without that state, delete "
-                + records.stream().map(Path::toString).collect(Collectors.joining(" "));
+                + HoldfastOptions.ENDPOINTS.key() + " and the daemon's store setting. If that store is lost, " + remedy(cluster, job)
+                + ". To start without that state, delete " + records.stream().map(Path::toString).collect(Collectors.joining(" "));
+    }
+
+    /** Only after a restore: otherwise a newer object is that of a checkpoint whose commit has failed. */
+    private static String whyOutdated(Cluster cluster, String job, JsonNode listed) throws IOException {
+        if (cluster.allowOlder || !listed.path("from_backup").asBoolean()) {
+            return null;
+        }
+        JsonNode entries = listed.path("checkpoints");
+        JsonNode newest = entries.get(entries.size() - 1);
+        long id = newest.path("id").asLong();
+        long stored = CheckpointObjects.newestOfRun(cluster, job, newest);
+        return stored <= id ? null : "job " + job + " would resume from checkpoint " + id + " of a restored backup, although it has "
+                + "since written checkpoint " + stored + ". To keep that state, " + remedy(cluster, job) + ". To resume from checkpoint "
+                + id + " and repeat the later output, set " + HoldfastOptions.ALLOW_OLDER.key() + ": true";
+    }
+
+    private static String remedy(Cluster cluster, String job) {
+        String directory = cluster.configuration.getOptional(CheckpointingOptions.CHECKPOINTS_DIRECTORY).orElse("CHECKPOINT_DIRECTORY");
+        return "stop the TaskManagers, delete the job if `holdfast jobs` lists it, and start it from the checkpoint that `holdfast recover "
+                + directory + " " + job + "` names";
     }
 }

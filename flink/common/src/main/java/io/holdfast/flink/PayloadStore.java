@@ -217,7 +217,7 @@ public final class PayloadStore<T extends Serializable> implements StateHandleSt
             if (kind.equals(APPLICATIONS) && cluster.recovery.keeps(name)) {
                 continue; /* a job of it is set aside: its main() would start that job anew */
             }
-            reading.plans.put(name, reading.readers.read(() -> new Handle(name, null).retrieveState()));
+            reading.plans.put(name, reading.readers.read(() -> readPlan(name)));
             if (each.hasNonNull("quarantined")) {
                 reading.quarantined.add(name);
             }
@@ -228,6 +228,15 @@ public final class PayloadStore<T extends Serializable> implements StateHandleSt
                     name -> reading.looks.put(name, reading.readers.read(() -> cluster.recovery.whyNotRecoverable(name))));
         }
         return reading;
+    }
+
+    /** An application's own JobManager must fail to start, because {@code main()} would replace a quarantined application. */
+    private T readPlan(String name) throws IOException, ClassNotFoundException {
+        String why = kind.equals(APPLICATIONS) ? FlinkResults.whyApplicationHasEnded(cluster, name) : null;
+        if (why != null) {
+            throw cluster.isApplication() ? new IOException("Holdfast: " + why) : new Unreadable(why, null);
+        }
+        return new Handle(name, null).retrieveState();
     }
 
     /** A standby that was granted the leadership begins at once, while Flink starts its dispatcher. */

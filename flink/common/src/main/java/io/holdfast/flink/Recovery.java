@@ -88,8 +88,8 @@ public final class Recovery {
         return job == null ? null : job.facts.ofSavepoint();
     }
 
-    boolean hasCheckpoints(String job) throws IOException {
-        return !job(JobID.fromHexString(job)).list().path("checkpoints").isEmpty();
+    JsonNode list(String job) throws IOException {
+        return job(JobID.fromHexString(job)).list();
     }
 
     void submitted(String job) throws HoldfastException {
@@ -345,13 +345,16 @@ public final class Recovery {
     String whyNotRecoverable(String id) throws IOException {
         JobState job = job(JobID.fromHexString(id));
         JobState.Seen seen = new JobState.Seen(job.list());
+        String why = FlinkResults.whyJobHasEnded(cluster, id, seen.listed);
+        if (why == null) {
+            why = MissingJobCheck.whyNotRecoverable(cluster, id, seen.listed);
+        }
+        if (why != null) {
+            return why;
+        }
         JsonNode entries = seen.listed.path("checkpoints");
         List<JsonNode> candidates = candidates(entries);
-        String why = entries.isEmpty() ? null : newestUnreadable(job.job, entries.get(entries.size() - 1), null);
-        /* Otherwise the checkpoint objects may be this store's. */
-        if (entries.isEmpty() && seen.listed.path("discards").isEmpty() && seen.listed.path("of_former_owners").isEmpty()) {
-            why = MissingJobCheck.whyNotRecoverable(cluster, id);
-        }
+        why = entries.isEmpty() ? null : newestUnreadable(job.job, entries.get(entries.size() - 1), null);
         for (int i = candidates.size() - 1; i >= 0 && why != null; i--) {
             try {
                 CheckpointReader.Loaded read = load(job, candidates.get(i), seen);

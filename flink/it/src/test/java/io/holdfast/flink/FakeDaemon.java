@@ -104,6 +104,7 @@ final class FakeDaemon implements AutoCloseable {
     private UUID leaderSession;
     private long fence;
     private long revision;
+    volatile boolean isRestored;
     private boolean silent;
     volatile long ttl = 15000;
     /** Where requests of {@link Fault#MEET} wait for one another. */
@@ -710,7 +711,7 @@ final class FakeDaemon implements AutoCloseable {
             out.put("removed", job.checkpoints.size());
             job.checkpoints.clear();
         } else {
-            out.put("next_id", job.next).put("revision", revision);
+            out.put("next_id", job.next).put("revision", revision).put("from_backup", isRestored);
             ArrayNode list = out.putArray("checkpoints");
             job.checkpoints.values().forEach(list::add);
             ArrayNode discards = out.putArray("discards");

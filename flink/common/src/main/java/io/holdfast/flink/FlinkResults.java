@@ -1,0 +1,52 @@
+package io.holdfast.flink;
+
+import org.apache.flink.configuration.ConfigOptions;
+import org.apache.flink.core.fs.Path;
+import org.apache.flink.shaded.jackson2.com.fasterxml.jackson.databind.JsonNode;
+import org.slf4j.Logger;
+import org.slf4j.LoggerFactory;
+
+import java.io.IOException;
+
+/**
+ * The result stores of Flink's own HA. Flink does not record their location in the HA metadata, so an import can miss that a job has
+ * ended. The JobManager's configuration has the location, and Flink itself would not recover a job with a dirty result there.
+ */
+final class FlinkResults {
+    private static final Logger LOG = LoggerFactory.getLogger(FlinkResults.class);
+
+    private FlinkResults() {}
+
+    /** Null: the job can be recovered. A job that has completed a checkpoint on the plugin is not the ended one. */
+    static String whyJobHasEnded(Cluster cluster, String job, JsonNode listed) {
+        for (JsonNode entry : listed.path("checkpoints")) {
+            if (CheckpointObjects.seriesOf(entry) != null) {
+                return null;
+            }
+        }
+        return why(cluster, "job", job, "`holdfast jobs delete`");
+    }
+
+    /** Null: the application can be recovered. A fixed ID can be reused, so the only application of a cluster runs if it has a job. */
+    static String whyApplicationHasEnded(Cluster cluster, String application) throws IOException {
+        String why = why(cluster, "application", application, "`holdfast clusters delete`");
+        return why != null && cluster.isApplication() && !cluster.read(cluster.path + "/graphs").path("graphs").isEmpty() ? null : why;
+    }
+
+    private static String why(Cluster cluster, String kind, String id, String command) {
+        String key = kind + "-result-store.storage-path";
+        String directory = cluster.configuration.get(ConfigOptions.key(key).stringType().defaultValue(""));
+        if (directory.isBlank()) {
+            return null;
+        }
+        try {
+            Path file = new Path(directory, id + "_DIRTY.json");
+            return !file.getFileSystem().exists(file) ? null : kind + " " + id + " has ended on Flink's own HA, and would run again. "
+                    + "Remove it with " + command + ". To run it again, delete its result " + file;
+        } catch (IOException | RuntimeException e) {
+            /* The plugin stores nothing there, so the location need not be accessible. */
+            LOG.warn("Holdfast: {} {} is recovered, but {} was not checked for its result: {}", kind, id, key, e.toString());
+            return null;
+        }
+    }
+}
