@@ -389,6 +389,8 @@ class _Handler(http.server.BaseHTTPRequestHandler):
         self.send_header("Transfer-Encoding", "chunked")
         self.end_headers()
         while line := answer.readline():
+            if line.startswith(b'{"type":"ERROR"'):
+                self.server.proxy.rejected_watches.append(self.path)
             self.wfile.write(b"%x\r\n%s\r\n" % (len(line), line))
             self.wfile.flush()
         self.wfile.write(b"0\r\n\r\n")
@@ -413,6 +415,8 @@ class _Handler(http.server.BaseHTTPRequestHandler):
                 self._stream(answer)
                 return
             text = answer.read()
+            if is_watch and answer.status in (403, 404, 410):
+                front.rejected_watches.append(self.path)
             if fault and fault.lose_answer:
                 self.close_connection = True
                 return
@@ -432,6 +436,7 @@ class Proxy:
         self.to = to
         self.tls = ssl.create_default_context(cafile=str(to.authority.certificate))
         self.requests = []  # (time, method, path, authorization)
+        self.rejected_watches = []  # the paths of those that the API server itself has refused, or ended with an error event
         self._faults = []
         self._lock = threading.Lock()
         own = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)

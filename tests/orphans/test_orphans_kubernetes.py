@@ -659,8 +659,9 @@ class Watching(OnKubernetes):
         self.wait_watches(daemon)
         wait_until(lambda: self.reasons(daemon)[0] == "unknown", BOUND_S, "a look")
         self.assertGreater(self.metric(daemon, "watch_resumed_total"), 0)
-        # Of kinds that the server learns from a definition it may have forgotten the version.
-        self.assertEqual(len(self.lists(proxy)), 1)
+        # A restarted API server may reject the version of a watch. Only that justifies another list.
+        if not any("/deployments?" in path for path in proxy.rejected_watches):
+            self.assertEqual(len(self.lists(proxy)), 1)
 
     def test_a_version_that_is_forgotten_begins_anew_with_a_look(self):
         self.leftovers()
