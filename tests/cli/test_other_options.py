@@ -8,10 +8,12 @@ import pytest
 from tests.cli import rows
 from tests.cli.runs import lines_of, typed
 from tests.cli.world import UNUSED
-from tests.lib import messages
+from tests.lib import messages, seeds
 
 RELEASED = json.loads(Path(__file__).with_name("released.json").read_text("utf-8"))
 each_row = pytest.mark.parametrize("row", rows.ROWS, ids=lambda row: row.name)
+#: For sweeps that start the CLI once for every option or format that the command does not take.
+sampled_rows = pytest.mark.parametrize("row", seeds.sample(rows.ROWS), ids=lambda row: row.name)
 
 
 def names(text, option):
@@ -27,7 +29,7 @@ def released_options(line):
     return {*RELEASED["common"].split(), *verb["options"].split()} - (set() if is_list else {"watch", "selector"})
 
 
-@each_row
+@sampled_rows
 def test_other_options_are_rejected_or_draw_a_warning(world, row):
     line = lines_of(world, row)[0]
     warned = []
@@ -57,7 +59,7 @@ def test_other_options_are_rejected_or_draw_a_warning(world, row):
     assert not difference, f"an option has an effect despite its warning:\n{difference}"
 
 
-@each_row
+@sampled_rows
 def test_other_output_formats_are_rejected_or_draw_a_warning(world, row):
     line = lines_of(world, row)[0]
     for form in (form for form in rows.FORMATS if form not in rows.words(row.outputs)):

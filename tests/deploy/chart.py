@@ -1054,7 +1054,7 @@ class Looking(Running):
     def test_nothing_is_cleaned_without_any_right_to_look(self):
         optional = "flinkstatesnapshots",  # it owns no cluster
         looks = sorted((key, verb) for key, verbs in LOOKING.items() for verb in verbs - {"watch"} if key[1] not in optional)
-        for number, (key, verb) in enumerate(looks):
+        for number, (key, verb) in enumerate(seeds.sample(looks)):
             left = None
             with self.subTest(key=key, verb=verb):
                 with self.world.without(key, verb):

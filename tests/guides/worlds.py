@@ -78,7 +78,8 @@ class World:
         self.mark = uuid.uuid4().hex  # in the environment of all that a reader starts
         self.prefix, self.path, self.values = [], [BUILD / "daemon", BUILD / "cli"], {}
         self.state, self.home = str(work / "state"), str(work / "home")
-        self.environment = {"HOME": self.home, "FLINK_PID_DIR": str(work), "JVM_ARGS": SLOW_START, "JAVA_HOME": str(Path(java()).resolve().parents[1])}
+        self.environment = {"HOME": self.home, "FLINK_PID_DIR": str(work), "JVM_ARGS": f"{SLOW_START} -XX:TieredStopAtLevel=1",
+                            "JAVA_HOME": str(Path(java()).resolve().parents[1])}
         self._stack = contextlib.ExitStack()
 
     def __enter__(self):

@@ -205,8 +205,10 @@ def run(what, pom, *arguments):
     log = CACHE / f"maven-{what.replace(' ', '-').lower()}.log"
     with open(log, "wb") as out:
         try:
+            # Maven ends before the optimizing compiler would pay off.
+            environment = {"MAVEN_OPTS": "-XX:TieredStopAtLevel=1 -XX:+UseSerialGC", **os.environ}
             project = ["-f", str(pom)] if pom else []
-            code = subprocess.run(["mvn", "-q", "-B", *project, *arguments], cwd=CACHE, stdin=subprocess.DEVNULL,
+            code = subprocess.run(["mvn", "-q", "-B", *project, *arguments], cwd=CACHE, env=environment, stdin=subprocess.DEVNULL,
                                   stdout=out, stderr=subprocess.STDOUT, check=False).returncode
         except FileNotFoundError as missing:
             raise Failure("mvn is not installed: run scripts/install") from missing

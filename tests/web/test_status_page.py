@@ -508,7 +508,7 @@ class Content(Case):
         del self.scene.managers[f"default/{HOSTILE}"]
 
     def test_nothing_is_asked_of_another_host(self):
-        for path in ("", "service", "clusters", self.one_job()[2], "orphans", "garbage", "usage", "mirror", "audit"):
+        for path in seeds.sample(("", "service", "clusters", self.one_job()[2], "orphans", "garbage", "usage", "mirror", "audit")):
             self.open(path)
             self.browser.wait("what it shows", "return document.querySelector('main h1') !== null")
             asked = self.browser.run("return performance.getEntriesByType('resource').map(e => e.name)")
@@ -661,7 +661,7 @@ class Keyboard(Case):
         self.browser.wait_text("Light", "#theme")
 
     def test_it_says_what_it_is_to_those_who_do_not_see_it(self):
-        for path in (*Looks.PATHS, self.one_job()[2]):
+        for path in seeds.sample((*Looks.PATHS, self.one_job()[2])):
             self.open(path)
             self.browser.wait("what it shows", "return document.querySelector('main h1') !== null")
             found = self.browser.run("""
@@ -686,7 +686,7 @@ class Looks(Case):
     def test_a_phone_scrolls_in_one_direction_only(self):
         for width in seeds.sample((360, 375, 768)):
             self.browser.screen(width, 740, phone=True)
-            for path in (*self.PATHS, self.one_job()[2]):
+            for path in seeds.sample((*self.PATHS, self.one_job()[2])):
                 self.open(path)
                 self.browser.wait("what it shows", "return document.querySelector('main h1') !== null")
                 wide = self.browser.run("return [document.documentElement.scrollWidth, [...document.querySelectorAll('.scroll')].filter(e => e.scrollWidth > e.clientWidth).length]")
@@ -715,7 +715,7 @@ class Looks(Case):
         """Contrast of every text that is seen, as WCAG 2 counts it, is at least 4.5."""
         for dark in seeds.sample((False, True)):
             self.browser.screen(1280, 900, dark=dark)
-            for path in (*self.PATHS, self.one_job()[2]):
+            for path in seeds.sample((*self.PATHS, self.one_job()[2])):
                 self.open(path)
                 self.browser.wait("what it shows", "return document.querySelector('main h1') !== null")
                 poor = self.browser.run("""
