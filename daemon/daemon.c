@@ -286,6 +286,7 @@ static enum hf_status start_store(struct hf_daemon *d, struct hf_error *err)
         return status;
     d->service.blob = d->blob;
     d->service.store_id = &d->store.id;
+    d->service.store_made_ms = &d->store.made_ms;
     hf_blob_meter_attach(&d->meter, d->blob);
     hf_store_start(&d->store, d->blob, config->store, config->store_create != 0, store_started);
     return HF_OK;

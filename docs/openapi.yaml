@@ -32,6 +32,7 @@ paths:
                   remaining_ms: {type: integer}
                   opened_ms: {type: integer}
                   store_id: {type: string, description: The ID of the metadata store. The plugin names its submission records after it.}
+                  store_made_ms: {type: integer, description: 'When the metadata store was created, restored or copied.'}
                   revision: {type: integer}
                   quarantine:
                     type: object
@@ -953,7 +954,6 @@ paths:
                         quarantined: {type: string, nullable: true}
                         written_by_ms: {type: integer}
                       additionalProperties: true
-                  from_backup: {type: boolean}
                   revision: {type: integer}
                 additionalProperties: true
         default:

@@ -266,6 +266,7 @@ struct hf_service {
     struct hf_blob *blob;
     /* Valid once the metadata store is open. May be NULL in tests. */
     const struct hf_id *store_id;
+    const uint64_t *store_made_ms;
     /* The access file as it was read last; a reload replaces the pointer, so do not keep it
      * across a callback. NULL: there is none, and every caller has all rights. */
     const struct hf_access *access;

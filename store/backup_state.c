@@ -101,11 +101,6 @@ struct hf_restored_from hf_restored_from(uint64_t epoch, uint64_t revision, uint
                                      .checkpoint = wall_ms / 1000};
 }
 
-bool hf_entry_is_from_backup(const struct hf_entry *entry, uint64_t revision)
-{
-    return entry->create_revision + REVISIONS_STEP <= revision;
-}
-
 uint64_t hf_restored_checkpoint(const struct hf_restored_from *from, uint64_t next)
 {
     return later_number(next, STEP, from->checkpoint);

@@ -34,9 +34,6 @@ struct hf_restored_from {
 /* epoch, revision: the newest in the backup. With a clock that is behind, both still are a large
  * step above the backup's. */
 struct hf_restored_from hf_restored_from(uint64_t epoch, uint64_t revision, uint64_t wall_ms);
-/* Whether the entry was created before a restore. `revision` is the store's current one. The step of
- * a restore shows that, so an entry that has outlived a billion revisions also counts. */
-bool hf_entry_is_from_backup(const struct hf_entry *entry, uint64_t revision);
 /* The id that the checkpoints of a job go on with. `next`: in the backup. */
 uint64_t hf_restored_checkpoint(const struct hf_restored_from *from, uint64_t next);
 

@@ -13,7 +13,6 @@
 #include "rpc/routes/run_facts.h"
 #include "rpc/rpc_state.h"
 #include "rpc/sliced_call.h"
-#include "store/backup_state.h"
 #include "store/borrowed_files.h"
 #include "store/catalog_events.h"
 #include "store/discard_times.h"
@@ -347,23 +346,6 @@ static void checkpoints_below(struct hf_keyspace ks, const char *path, struct hf
     }
 }
 
-/* Whether the call's job has checkpoints, and a restored backup has supplied all of them. */
-static bool is_from_backup(struct hf_keyspace ks, const struct hf_call *call, uint64_t revision)
-{
-    char suffix[128];
-    struct hf_walk walk;
-    bool has_any = false;
-
-    snprintf(suffix, sizeof suffix, "/jobs/%s/checkpoints/", call->params[2]);
-    hf_walk_init(&walk, ks, call->ref.path, suffix);
-    while (hf_walk_step(&walk)) {
-        if (!hf_entry_is_from_backup(&walk.entry, revision))
-            return false;
-        has_any = true;
-    }
-    return has_any;
-}
-
 /* Jobs that were started from a checkpoint of this one: its files must stay as long as they may
  * be used. An empty folder says that it is not known where, and `holdfast gc` then refuses. */
 static json_t *borrowers_json(struct hf_keyspace ks, const char *job)
@@ -446,11 +428,6 @@ void hf_handler_checkpoint_list(struct hf_call *call)
 
     const bool has_graph = hf_payload_get(ks, &call->ref, "graphs", call->params[2], &graph);
     hf_failsafe_json_add(call->service, ks, call->ref.path, has_graph ? &graph : NULL, answer);
-    if (is_from_backup(ks, call, revision) &&
-        json_object_set_new(answer, "from_backup", json_true()) != 0) {
-        json_decref(answer);
-        answer = NULL;
-    }
     if (hf_call_query_true(call, "recent"))
         json_object_set_new(answer, "recent",
                             hf_recent_json(call->rpc->recent, call->ref.path, call->params[2]));

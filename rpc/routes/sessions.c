@@ -271,12 +271,14 @@ void hf_handler_session_open(struct hf_call *call)
         status = session_to_table(call, session.ttl_ms);
     call->passes_quotas = true; /* they have been checked */
     const struct hf_id *store = call->service->store_id;
+    const uint64_t *made_ms = call->service->store_made_ms;
     char store_id[2 * sizeof store->bytes + 1] = "";
     if (store != NULL)
         hf_hex_encode(store->bytes, sizeof store->bytes, store_id);
     hf_call_commit(
         call, status,
-        json_pack("{s:s, s:I, s:s}", "session", sid, "ttl_ms", ttl, "store_id", store_id));
+        json_pack("{s:s, s:I, s:s, s:I}", "session", sid, "ttl_ms", ttl, "store_id", store_id,
+                  "store_made_ms", (json_int_t)(made_ms != NULL ? *made_ms : 0)));
 }
 
 bool hf_call_session_of_path(struct hf_call *call)

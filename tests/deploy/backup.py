@@ -98,20 +98,18 @@ class Whole(Case):
             leader = must(restored.call("GET", f"{manager['base']}/leader"))
             self.assertEqual((leader["leader_session"], leader["components"]), (None, {}))
 
-    def test_checkpoints_are_marked_as_from_the_backup_until_the_next_commit(self):
+    def test_the_plugin_can_recognize_each_restore(self):
+        """By the store's creation time and by the step of the fencing tokens."""
         daemon = self.daemon()
-        manager = JobManager(daemon).wait_granted()
-        must(manager.commit(JOBS[0], 1))
-
-        def is_marked(job=JOBS[0]):
-            return must(daemon.call("GET", f"{manager.base}/jobs/{job}/checkpoints")).get("from_backup", False)
-        self.assertFalse(is_marked())
-        for number in 2, 3:  # the second backup is of a restored store
+        fence = JobManager(daemon).wait_granted().fence
+        for number in 1, 2:  # the second backup is of a restored store
             self.backup(daemon, self.work / f"{number}.backup")
+            before_ms = int(time.time() * 1000)
             daemon = self.restored(self.work / f"{number}.backup", f"restored-{number}")
-            self.assertEqual((is_marked(), is_marked(JOBS[1])), (True, False))
-            must(JobManager(daemon).wait_granted().commit(JOBS[0], 2 ** 40 + number, num_retained=3))
-            self.assertFalse(is_marked())
+            manager = JobManager(daemon).wait_granted()
+            self.assertGreaterEqual(manager.opened["store_made_ms"], before_ms)
+            self.assertGreaterEqual(manager.fence - fence, 10 ** 9)
+            fence = manager.fence
 
     def test_backups_of_earlier_versions_are_restored(self):
         kept = matrix.load_all("backups")

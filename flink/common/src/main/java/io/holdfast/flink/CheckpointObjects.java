@@ -34,11 +34,31 @@ import java.util.regex.Pattern;
  */
 final class CheckpointObjects {
     private static final Logger LOG = LoggerFactory.getLogger(CheckpointObjects.class);
-    /** checkpoint-ID-SERIES-TOKEN-RANDOM. Released sweeps delete unreferenced files with Flink's own names, but not these. */
-    private static final Pattern NAME = Pattern.compile("checkpoint-(?<id>\\d+)-(?<series>[0-9a-f]{12})-(?<token>\\d{1,18})-[0-9a-f]{8}");
     private static final int SERIES_DIGITS = 12;
     /** As many as Flink's own HA services make. */
     private static final int WRITE_ATTEMPTS = 10;
+
+    /** checkpoint-ID-SERIES-TOKEN-RANDOM. Released sweeps delete unreferenced files with Flink's own names, but not these. */
+    static final class Name {
+        private static final Pattern FORM = Pattern.compile("checkpoint-(\\d{1,18})-([0-9a-f]{12})-(\\d{1,18})-[0-9a-f]{8}");
+
+        final long id;
+        final String series;
+        /** 0: an import has written the object. */
+        final long token;
+
+        private Name(Matcher match) {
+            id = Long.parseLong(match.group(1));
+            series = match.group(2);
+            token = Long.parseLong(match.group(3));
+        }
+
+        /** Null for any other name. */
+        static Name parse(String text) {
+            Matcher match = FORM.matcher(text);
+            return match.matches() ? new Name(match) : null;
+        }
+    }
 
     private final JobState job;
     private final Path directory;
@@ -55,36 +75,21 @@ final class CheckpointObjects {
         return new Path(HighAvailabilityServicesUtils.getClusterHighAvailableStoragePath(cluster.configuration), "checkpoints_" + job);
     }
 
-    /** Null: the entry has no object, or one that Flink's own HA has written. */
-    static String seriesOf(JsonNode entry) {
+    /** Null: the entry has no object, or one with a name of Flink's own HA. */
+    static Name nameOf(JsonNode entry) {
         String object = CheckpointCodec.objectOf(entry);
-        Matcher name = NAME.matcher(object.substring(object.lastIndexOf('/') + 1));
-        return name.matches() ? name.group("series") : null;
-    }
-
-    /** The highest checkpoint ID among the objects of the entry's run, or -1. If its series is unknown, every object counts. */
-    static long newestOfRun(Cluster cluster, String job, JsonNode entry) throws IOException {
-        String series = seriesOf(entry);
-        long newest = -1;
-        for (FileStatus each : StateFiles.list(directory(cluster, job))) {
-            Matcher name = NAME.matcher(each.getPath().getName());
-            if (name.matches() && (series == null || series.equals(name.group("series")))) {
-                newest = Math.max(newest, Long.parseLong(name.group("id")));
-            }
-        }
-        return newest;
+        return Name.parse(object.substring(object.lastIndexOf('/') + 1));
     }
 
     /** Takes over the objects of the job's checkpoint list, and continues their series. Call before the first write. */
     void adopt(JsonNode listed) throws IOException {
         for (String field : List.of("discards", "checkpoints")) {
             for (JsonNode entry : listed.path(field)) {
-                String object = CheckpointCodec.objectOf(entry);
-                Path file = object.isEmpty() ? null : new Path(object);
-                Matcher name = NAME.matcher(file == null ? "" : file.getName());
-                if (name.matches() && isInDirectory(file)) {
+                Name name = nameOf(entry);
+                Path file = name == null ? null : new Path(CheckpointCodec.objectOf(entry));
+                if (name != null && isInDirectory(file)) {
                     committed.put(entry.path("id").asLong(), file);
-                    series = name.group("series");
+                    series = name.series;
                     ownSeries.add(series);
                 }
             }
@@ -181,9 +186,8 @@ final class CheckpointObjects {
         boolean isEmpty = true;
         try {
             for (FileStatus each : StateFiles.list(directory)) {
-                Matcher name = NAME.matcher(each.getPath().getName());
-                if (name.matches() && ownSeries.contains(name.group("series")) && Long.parseLong(name.group("token")) <= newestToken
-                        && !except.contains(name.group())) {
+                Name name = Name.parse(each.getPath().getName());
+                if (name != null && ownSeries.contains(name.series) && name.token <= newestToken && !except.contains(each.getPath().getName())) {
                     delete(each.getPath());
                 } else {
                     isEmpty = false;

@@ -57,6 +57,8 @@ public final class Cluster {
     final Duration lostNodeTimeout;
     final Duration commitTimeout;
     final boolean allowOlder;
+    /** When the daemon's metadata store was created, restored or copied. 0: the daemon is too old to report it. */
+    volatile long storeMadeMs;
     final boolean usesFailsafe;
     final LeaderWatch watch;
     final OperatorSettings operator;

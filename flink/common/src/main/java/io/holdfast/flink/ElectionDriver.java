@@ -385,6 +385,7 @@ final class ElectionDriver implements AutoCloseable {
         long sent = System.nanoTime();
         JsonNode answer = postSession(body, owner);
         cluster.submissions.useStore(answer.path("store_id").asText(""));
+        cluster.storeMadeMs = answer.path("store_made_ms").asLong();
         synchronized (lock) {
             session = id;
             openedMs = answer.path("opened_ms").asLong();

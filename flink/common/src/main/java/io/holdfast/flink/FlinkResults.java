@@ -20,7 +20,8 @@ final class FlinkResults {
     /** Null: the job can be recovered. A job that has completed a checkpoint on the plugin is not the ended one. */
     static String whyJobHasEnded(Cluster cluster, String job, JsonNode listed) {
         for (JsonNode entry : listed.path("checkpoints")) {
-            if (CheckpointObjects.seriesOf(entry) != null) {
+            CheckpointObjects.Name object = CheckpointObjects.nameOf(entry);
+            if (object != null && object.token != 0) {
                 return null;
             }
         }
@@ -42,7 +43,7 @@ final class FlinkResults {
         try {
             Path file = new Path(directory, id + "_DIRTY.json");
             return !file.getFileSystem().exists(file) ? null : kind + " " + id + " has ended on Flink's own HA, and would run again. "
-                    + "Remove it with " + command + ". To run it again, delete its result " + file;
+                    + "Stop the JobManagers, and remove it with " + command + ". To run it again, delete its result " + file;
         } catch (IOException | RuntimeException e) {
             /* The plugin stores nothing there, so the location need not be accessible. */
             LOG.warn("Holdfast: {} {} is recovered, but {} was not checked for its result: {}", kind, id, key, e.toString());

@@ -50,6 +50,7 @@ final class JobState implements CheckpointIDCounter {
         final JsonNode listed;
         /** Reads that have begun, of subsumed ones as well. */
         final Map<Long, Future<CheckpointReader.Loaded>> checkpoints = new HashMap<>();
+        boolean isBackupChecked;
 
         Seen(JsonNode listed) {
             this.listed = listed;

@@ -15,10 +15,11 @@ import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /**
- * After a mistyped store path, a wrong endpoint or the restore of an old backup, the daemon lacks a job or its newest checkpoints. The
- * job would start without that state, although the storage shows that another metadata store has it.
+ * After a mistyped store path, a wrong endpoint or the restore of an old backup, the daemon lacks a job or its checkpoints. The job
+ * would start without that state, although the storage shows that another metadata store has it.
  */
 final class MissingJobCheck {
     private static final Logger LOG = LoggerFactory.getLogger(MissingJobCheck.class);
@@ -38,12 +39,11 @@ final class MissingJobCheck {
      */
     static void beforeSubmission(Cluster cluster, String job, Object graph) throws IOException {
         String restorePath = RunFacts.restorePath(graph);
-        if (!cluster.isApplication() || restorePath == null) {
+        if (!cluster.isApplication() || restorePath == null || cluster.recovery.hasCheckpoints(job)) {
             return;
         }
-        JsonNode listed = cluster.recovery.list(job);
-        FutureTask<String> search = new FutureTask<>(() -> search(job, () -> listed.path("checkpoints").isEmpty()
-                ? whyWithoutState(cluster, job, unchosenRecords(cluster, job, restorePath)) : whyOutdated(cluster, job, listed)));
+        FutureTask<String> search = new FutureTask<>(
+                () -> search(job, () -> whyWithoutState(cluster, job, unchosenRecords(cluster, job, restorePath))));
         Cluster.threads("holdfast-missing-job").newThread(search).start();
         String why;
         try {
@@ -62,10 +62,7 @@ final class MissingJobCheck {
 
     /** For a job whose graph the daemon has. Null: it can be recovered. The caller limits the time. */
     static String whyNotRecoverable(Cluster cluster, String job, JsonNode listed) {
-        if (!listed.path("checkpoints").isEmpty()) {
-            return search(job, () -> whyOutdated(cluster, job, listed));
-        }
-        boolean mayOwnObjects = !listed.path("discards").isEmpty() || !listed.path("of_former_owners").isEmpty();
+        boolean mayOwnObjects = Stream.of("checkpoints", "discards", "of_former_owners").anyMatch(field -> !listed.path(field).isEmpty());
         return mayOwnObjects ? null : search(job, () -> whyWithoutState(cluster, job, cluster.submissions.ofOtherStores(job)));
     }
 
@@ -97,23 +94,9 @@ final class MissingJobCheck {
                 + ". To start without that state, delete " + records.stream().map(Path::toString).collect(Collectors.joining(" "));
     }
 
-    /** Only after a restore: otherwise a newer object is that of a checkpoint whose commit has failed. */
-    private static String whyOutdated(Cluster cluster, String job, JsonNode listed) throws IOException {
-        if (cluster.allowOlder || !listed.path("from_backup").asBoolean()) {
-            return null;
-        }
-        JsonNode entries = listed.path("checkpoints");
-        JsonNode newest = entries.get(entries.size() - 1);
-        long id = newest.path("id").asLong();
-        long stored = CheckpointObjects.newestOfRun(cluster, job, newest);
-        return stored <= id ? null : "job " + job + " would resume from checkpoint " + id + " of a restored backup, although it has "
-                + "since written checkpoint " + stored + ". To keep that state, " + remedy(cluster, job) + ". To resume from checkpoint "
-                + id + " and repeat the later output, set " + HoldfastOptions.ALLOW_OLDER.key() + ": true";
-    }
-
-    private static String remedy(Cluster cluster, String job) {
+    static String remedy(Cluster cluster, String job) {
         String directory = cluster.configuration.getOptional(CheckpointingOptions.CHECKPOINTS_DIRECTORY).orElse("CHECKPOINT_DIRECTORY");
-        return "stop the TaskManagers, delete the job if `holdfast jobs` lists it, and start it from the checkpoint that `holdfast recover "
+        return "stop the cluster, delete the job if `holdfast jobs` lists it, and start it from the checkpoint that `holdfast recover "
                 + directory + " " + job + "` names";
     }
 }

@@ -373,7 +373,7 @@ public final class PayloadStore<T extends Serializable> implements StateHandleSt
     private void quarantine(String name, String reason) throws Exception {
         LOG.error(
                 "Holdfast: {} {} cannot be recovered and is quarantined; other jobs are not affected. Its data is kept, and it is "
-                        + "recovered when it can be read again. Reason: {}",
+                        + "recovered when the cause is removed. Reason: {}",
                 kind, name, reason);
         cluster.write(
                 new Client.Call("POST", path(name) + "/quarantine").json(Cluster.reason(reason)).fenced(fence()), cluster.commitTimeout,

@@ -88,8 +88,8 @@ public final class Recovery {
         return job == null ? null : job.facts.ofSavepoint();
     }
 
-    JsonNode list(String job) throws IOException {
-        return job(JobID.fromHexString(job)).list();
+    boolean hasCheckpoints(String job) throws IOException {
+        return !job(JobID.fromHexString(job)).list().path("checkpoints").isEmpty();
     }
 
     void submitted(String job) throws HoldfastException {
@@ -124,6 +124,10 @@ public final class Recovery {
         JobState.Seen seen = job.takeSeen();
         DeletionTracker tracker = new DeletionTracker(io);
         JsonNode listed = seen.listed;
+        String outdated = seen.isBackupChecked ? null : OutdatedBackup.whyNotRecoverable(job, listed);
+        if (outdated != null) {
+            refuseUnlessEnded(job, outdated, null);
+        }
         job.nextIs(listed.path("next_id").asLong(CheckpointIDCounter.INITIAL_CHECKPOINT_ID));
         job.objects.adopt(listed);
         List<CheckpointReader.Loaded> loaded = recovered(job, seen);
@@ -236,15 +240,7 @@ public final class Recovery {
         IOException why = unreadable.get(newest);
         if (recovered.isEmpty() || (why != null && !cluster.allowOlder)) {
             String message = newestUnreadable(job.job, newest, why);
-            if (cluster.find(cluster.path + "/results/" + job.job.toHexString(), cluster.commitTimeout).isMissingNode()) {
-                keep(job.job.toHexString(), "");
-                LOG.error("Holdfast: {}", message);
-                if (cluster.isApplication()) {
-                    /* A redeployed job gets here. If it failed, the application would end; its next start recovers the graph. */
-                    cluster.exit("the checkpoint is retried at the next start");
-                }
-                throw new IOException(message, why);
-            }
+            refuseUnlessEnded(job, message, why);
             LOG.error("Holdfast: the job has ended, and files that only this checkpoint references are not deleted: {}", message);
         }
         for (Map.Entry<JsonNode, IOException> each : unreadable.entrySet()) {
@@ -253,6 +249,19 @@ public final class Recovery {
             }
         }
         return recovered;
+    }
+
+    /** Flink also recovers the checkpoints of an ended job, to delete them. */
+    private void refuseUnlessEnded(JobState job, String message, IOException cause) throws IOException {
+        if (cluster.find(cluster.path + "/results/" + job.job.toHexString(), cluster.commitTimeout).isMissingNode()) {
+            keep(job.job.toHexString(), "");
+            LOG.error("Holdfast: {}", message);
+            if (cluster.isApplication()) {
+                /* A redeployed job gets here. If it failed, the application would end; its next start recovers the graph. */
+                cluster.exit("the checkpoint is retried at the next start");
+            }
+            throw new IOException(message, cause);
+        }
     }
 
     private String newestUnreadable(JobID job, JsonNode entry, Exception why) {
@@ -348,6 +357,10 @@ public final class Recovery {
         String why = FlinkResults.whyJobHasEnded(cluster, id, seen.listed);
         if (why == null) {
             why = MissingJobCheck.whyNotRecoverable(cluster, id, seen.listed);
+        }
+        if (why == null) {
+            why = OutdatedBackup.whyNotRecoverable(job, seen.listed);
+            seen.isBackupChecked = true;
         }
         if (why != null) {
             return why;

@@ -104,7 +104,7 @@ final class FakeDaemon implements AutoCloseable {
     private UUID leaderSession;
     private long fence;
     private long revision;
-    volatile boolean isRestored;
+    volatile long storeMadeMs;
     private boolean silent;
     volatile long ttl = 15000;
     /** Where requests of {@link Fault#MEET} wait for one another. */
@@ -224,6 +224,14 @@ final class FakeDaemon implements AutoCloseable {
     synchronized void fenceSilently() {
         fence++;
         leaderSession = UUID.randomUUID();
+    }
+
+    synchronized void raiseTokens(long step) {
+        fence += step;
+    }
+
+    synchronized void setObject(String job, long id, String object) {
+        ((ObjectNode) jobs.get(job).checkpoints.get(id).get("properties")).put("object", object);
     }
 
     synchronized List<Long> checkpoints(String job) {
@@ -572,7 +580,7 @@ final class FakeDaemon implements AutoCloseable {
                 contend();
             }
         }
-        out.put("remaining_ms", ttl).put("opened_ms", openedMs).put("store_id", storeId);
+        out.put("remaining_ms", ttl).put("opened_ms", openedMs).put("store_id", storeId).put("store_made_ms", storeMadeMs);
         notifyAll();
     }
 
@@ -711,7 +719,7 @@ final class FakeDaemon implements AutoCloseable {
             out.put("removed", job.checkpoints.size());
             job.checkpoints.clear();
         } else {
-            out.put("next_id", job.next).put("revision", revision).put("from_backup", isRestored);
+            out.put("next_id", job.next).put("revision", revision);
             ArrayNode list = out.putArray("checkpoints");
             job.checkpoints.values().forEach(list::add);
             ArrayNode discards = out.putArray("discards");

@@ -50,6 +50,19 @@ class FlinkResultsTest extends Leading {
     }
 
     @Test
+    void a_checkpoint_from_the_import_is_of_the_ended_run() throws Exception {
+        ended("graphs");
+        add(store(), 1);
+        Path object = object(JOB, 1);
+        Path imported = Files.move(object, object.resolveSibling("checkpoint-1-" + "0".repeat(12) + "-0-12345678"));
+        daemon.setObject(NAME, 1, imported.toUri().toString());
+        leadAgain();
+        assertEquals(List.of(NAME), recover("graphs"));
+        leadAgain("job-result-store.storage-path", results.toUri().toString());
+        assertEquals(List.of(), recover("graphs"));
+    }
+
+    @Test
     void an_inaccessible_result_store_stops_no_job() throws Exception {
         ended("graphs");
         leadAgain("job-result-store.storage-path", "no-such-scheme://bucket/results");

@@ -167,45 +167,6 @@ class SubmissionRecordTest extends Leading {
         assertEquals(List.of(NAME), List.copyOf(graphs().getAllHandles()));
     }
 
-    /** The daemon has checkpoint 1. Returns the object of checkpoint 2. */
-    private Path newerObject() throws Exception {
-        add(store(), 1);
-        Path directory = storageDir.resolve("flink ha/test/checkpoints_" + NAME);
-        return Files.createFile(directory.resolve(directory.toFile().list()[0].replace("checkpoint-1-", "checkpoint-2-")));
-    }
-
-    @Test
-    void a_job_from_a_backup_does_not_resume_behind_its_newer_checkpoints() throws Exception {
-        submit("");
-        newerObject();
-        assertEquals(List.of(NAME), List.copyOf(graphs().getAllHandles()));
-        daemon.isRestored = true;
-        assertEquals(List.of(), List.copyOf(graphs().getAllHandles()));
-        leadAgain("execution.target", "embedded");
-        assertTrue(assertThrows(IOException.class, () -> graphs().getAllHandles()).getMessage().contains("written checkpoint 2"));
-        leadAgain(HoldfastOptions.ALLOW_OLDER.key(), "true");
-        assertEquals(List.of(NAME), List.copyOf(graphs().getAllHandles()));
-    }
-
-    @Test
-    void a_job_from_a_current_backup_resumes_beside_the_objects_of_another_run() throws Exception {
-        submit("");
-        Path object = newerObject();
-        Files.move(object, object.resolveSibling("checkpoint-2-" + "0".repeat(12) + "-1-12345678"));
-        daemon.isRestored = true;
-        assertEquals(List.of(NAME), List.copyOf(graphs().getAllHandles()));
-    }
-
-    @Test
-    void a_redeployed_application_does_not_resume_behind_its_newer_checkpoints() throws Exception {
-        Path object = newerObject();
-        daemon.isRestored = true;
-        lostJob("embedded");
-        assertEquals("halted", assertThrows(IllegalStateException.class, () -> submit("")).getMessage());
-        Files.delete(object);
-        submit("");
-    }
-
     @Test
     void an_application_starts_if_the_other_store_has_no_checkpoint() throws Exception {
         lostJob("embedded");
