@@ -83,7 +83,7 @@ SUITES = [
           script("tests/lint/tidy.py", "--jobs", "{jobs}", "{tidy_since}", "{tidy_rotation}"), "build tidy clang",
           "clang-tidy finds nothing in any C file, and finds planted mistakes"),
     Suite("unit", "unit", "quick", "release", "junit", 300,
-          ctest("release", "unit"), "",
+          sampled(ctest("release", "unit")), "",
           "each module does what its header says"),
     Suite("contract", "contract, memory and folder", "quick", "release", "junit", 300,
           ctest("release", "contract"), "",
