@@ -419,7 +419,7 @@ enum hf_status hf_export_check_results(struct hf_export *x, const struct hf_evid
                 not_checked(x, what, option,
                             "the cluster's value is unknown, so the default location was "
                             "assumed. If the option is set, " HF_RESULTS_REMEDY
-                            ", or keep the option at the target so that no ended job runs again",
+                            ", or keep the option at the target so that no ended job is recovered",
                             err);
     }
     return status;

@@ -25,16 +25,16 @@ final class FlinkResults {
                 return null;
             }
         }
-        return why(cluster, "job", job, "`holdfast jobs delete`");
+        return why(cluster, "job", job);
     }
 
     /** Null: the application can be recovered. A fixed ID can be reused, so the only application of a cluster runs if it has a job. */
     static String whyApplicationHasEnded(Cluster cluster, String application) throws IOException {
-        String why = why(cluster, "application", application, "`holdfast clusters delete`");
+        String why = why(cluster, "application", application);
         return why != null && cluster.isApplication() && !cluster.read(cluster.path + "/graphs").path("graphs").isEmpty() ? null : why;
     }
 
-    private static String why(Cluster cluster, String kind, String id, String command) {
+    private static String why(Cluster cluster, String kind, String id) {
         String key = kind + "-result-store.storage-path";
         String directory = cluster.configuration.get(ConfigOptions.key(key).stringType().defaultValue(""));
         if (directory.isBlank()) {
@@ -43,11 +43,20 @@ final class FlinkResults {
         try {
             Path file = new Path(directory, id + "_DIRTY.json");
             return !file.getFileSystem().exists(file) ? null : kind + " " + id + " has ended on Flink's own HA, and would run again. "
-                    + "Stop the JobManagers, and remove it with " + command + ". To run it again, delete its result " + file;
+                    + remedy(cluster, kind, id) + ". To run it again, delete its result " + file;
         } catch (IOException | RuntimeException e) {
             /* The plugin stores nothing there, so the location need not be accessible. */
             LOG.warn("Holdfast: {} {} is recovered, but {} was not checked for its result: {}", kind, id, key, e.toString());
             return null;
         }
+    }
+
+    /** After a deletion, an application's {@code main()} would submit the job again without its state. */
+    private static String remedy(Cluster cluster, String kind, String id) {
+        if (cluster.isApplication()) {
+            return "Do not start this cluster again, and remove it with `holdfast clusters delete " + cluster.label + "`";
+        }
+        return kind.equals("job") ? "To remove it, stop the JobManagers and run `holdfast jobs delete " + cluster.label + " " + id + "`"
+                : "It stays quarantined";
     }
 }

@@ -34,7 +34,8 @@ class FlinkResultsTest extends Leading {
     void a_job_with_a_dirty_result_runs_only_after_the_result_is_deleted() throws Exception {
         Path result = ended("graphs");
         leadAgain("job-result-store.storage-path", results.toUri().toString(), "execution.target", "embedded");
-        assertTrue(assertThrows(IOException.class, () -> recover("graphs")).getMessage().contains(result.toString()));
+        String message = assertThrows(IOException.class, () -> recover("graphs")).getMessage();
+        assertTrue(message.contains(result.toString()) && message.contains("`holdfast clusters delete default/test`"), message);
         leadAgain("job-result-store.storage-path", results.toUri().toString());
         assertEquals(List.of(), recover("graphs"));
         Files.delete(result);
