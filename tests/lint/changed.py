@@ -8,7 +8,7 @@ import subprocess
 from collections.abc import Iterable, Mapping, Sequence
 
 #: clang-tidy takes seconds for each file. These limits bound its time, however long ago the last long run was.
-NEWEST_MAX, OTHERS_MAX = 80, 20
+NEWEST_MAX, OTHERS_MAX = 30, 10
 INCLUDE = re.compile(r'^\s*#\s*include\s*"([^"]+)"', re.M)
 
 
