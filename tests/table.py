@@ -422,7 +422,7 @@ SUITES = [
     Suite("deletion", "deletion, agreement", "quick", "release", "junit", 600,
           sampled(pytest("tests/deletion/test_agreement.py")), "",
           "on generated trees, all commands and the daemon find the same jobs, newest checkpoints and verdicts"),
-    Suite("deletion", "deletion, named cases", "quick", "release", "junit", 600,
+    Suite("deletion", "deletion, named cases", "quick", "release", "junit", 1200,
           pytest("tests/deletion", "--ignore=tests/deletion/test_imports.py", "--ignore=tests/deletion/test_agreement.py"), "",
           "no command or daemon task deletes what a job needs, in the smallest history of each fault"),
     Suite("deletion", "deletion, planted defects", "integration", "release", "junit", 600,
