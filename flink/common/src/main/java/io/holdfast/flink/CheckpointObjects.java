@@ -101,7 +101,7 @@ final class CheckpointObjects {
     }
 
     /** An import may spell the scheme and the authority differently. */
-    private boolean isInDirectory(Path file) {
+    boolean isInDirectory(Path file) {
         return file.getParent() != null && file.getParent().getPath().equals(directory.getPath());
     }
 

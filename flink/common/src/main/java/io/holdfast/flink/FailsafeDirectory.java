@@ -109,10 +109,7 @@ final class FailsafeDirectory {
         path.getFileSystem().create(new Path(path, name.toString()), FileSystem.WriteMode.OVERWRITE).close();
     }
 
-    /**
-     * A listing counts only if it has the caller's own marker. Flink's local file system reports the whole directory as missing if
-     * one file is deleted during the listing.
-     */
+    /** A listing counts only if it has the caller's own marker. */
     Listing list(long token) throws IOException {
         for (int attempt = 0; attempt < LISTING_ATTEMPTS; attempt++) {
             Listing listing = new Listing();

@@ -2,57 +2,66 @@ package io.holdfast.flink;
 
 import org.apache.flink.configuration.ConfigOptions;
 import org.apache.flink.core.fs.Path;
+import org.apache.flink.runtime.highavailability.HighAvailabilityServicesUtils;
 import org.apache.flink.shaded.jackson2.com.fasterxml.jackson.databind.JsonNode;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 import java.io.IOException;
+import java.net.URI;
+import java.util.Objects;
 
 /**
  * The result stores of Flink's own HA. Flink does not record their location in the HA metadata, so an import can miss that a job has
  * ended. The JobManager's configuration has the location, and Flink itself would not recover a job with a dirty result there.
  */
 final class FlinkResults {
-    private static final Logger LOG = LoggerFactory.getLogger(FlinkResults.class);
-
     private FlinkResults() {}
 
     /** Null: the job can be recovered. A job that has completed a checkpoint on the plugin is not the ended one. */
-    static String whyJobHasEnded(Cluster cluster, String job, JsonNode listed) {
+    static String whyJobHasEnded(Cluster cluster, String job, JsonNode listed) throws IOException {
+        boolean isImported = false;
         for (JsonNode entry : listed.path("checkpoints")) {
             CheckpointObjects.Name object = CheckpointObjects.nameOf(entry);
             if (object != null && object.token != 0) {
                 return null;
             }
+            isImported |= object != null;
         }
-        return why(cluster, "job", job);
+        return why(cluster, "job", job, isImported);
     }
 
     /** Null: the application can be recovered. A fixed ID can be reused, so the only application of a cluster runs if it has a job. */
     static String whyApplicationHasEnded(Cluster cluster, String application) throws IOException {
-        String why = why(cluster, "application", application);
+        String why = why(cluster, "application", application, false);
         return why != null && cluster.isApplication() && !cluster.read(cluster.path + "/graphs").path("graphs").isEmpty() ? null : why;
     }
 
-    private static String why(Cluster cluster, String kind, String id) {
+    private static String why(Cluster cluster, String kind, String id, boolean isImported) throws IOException {
         String key = kind + "-result-store.storage-path";
         String directory = cluster.configuration.get(ConfigOptions.key(key).stringType().defaultValue(""));
         if (directory.isBlank()) {
             return null;
         }
-        try {
+        /* The plugin stores nothing there, so a location on another storage may be out of use. */
+        String waiver = isImported || isBesideStorageDir(cluster, directory) ? "remove that option" : null;
+        return StorageCheck.run(key, kind + " " + id + " has ended", waiver, () -> {
             Path file = new Path(directory, id + "_DIRTY.json");
-            return !file.getFileSystem().exists(file) ? null : kind + " " + id + " has ended on Flink's own HA, and would run again. "
+            return !StateFiles.exists(file) ? null : kind + " " + id + " has ended on Flink's own HA, and would run again. "
                     + remedy(cluster, kind, id) + ". To run it again, delete its result " + file;
-        } catch (IOException | RuntimeException e) {
-            /* The plugin stores nothing there, so the location need not be accessible. */
-            LOG.warn("Holdfast: {} {} is recovered, but {} was not checked for its result: {}", kind, id, key, e.toString());
-            return null;
+        });
+    }
+
+    private static boolean isBesideStorageDir(Cluster cluster, String directory) {
+        try {
+            URI own = HighAvailabilityServicesUtils.getClusterHighAvailableStoragePath(cluster.configuration).toUri();
+            URI other = new Path(directory).toUri();
+            return Objects.equals(own.getScheme(), other.getScheme()) && Objects.equals(own.getAuthority(), other.getAuthority());
+        } catch (IllegalArgumentException e) {
+            return false;
         }
     }
 
     /** After a deletion, an application's {@code main()} would submit the job again without its state. */
-    private static String remedy(Cluster cluster, String kind, String id) {
+    static String remedy(Cluster cluster, String kind, String id) {
         if (cluster.isApplication()) {
             return "Do not start this cluster again, and remove it with `holdfast clusters delete " + cluster.label + "`";
         }

@@ -38,8 +38,9 @@ public final class HoldfastOptions {
     public static final ConfigOption<Boolean> ALLOW_OLDER =
             ConfigOptions.key("holdfast.recovery.allow-older-checkpoint").booleanType().defaultValue(false)
                     .withDescription(
-                            "Whether a job whose latest checkpoint cannot be read resumes from the next older one. This repeats work whose "
-                                    + "output may already be visible, so it is disabled by default.");
+                            "Whether a job resumes from older state if its latest checkpoint cannot be read, is missing from a restored "
+                                    + "backup, or cannot be determined. This repeats work whose output may already be visible, so it is "
+                                    + "disabled by default.");
 
     public static final ConfigOption<Boolean> WARM_UP =
             ConfigOptions.key("holdfast.standby.warm-up").booleanType().defaultValue(true)

@@ -3,8 +3,6 @@ package io.holdfast.flink;
 import org.apache.flink.configuration.CheckpointingOptions;
 import org.apache.flink.core.fs.Path;
 import org.apache.flink.shaded.jackson2.com.fasterxml.jackson.databind.JsonNode;
-import org.slf4j.Logger;
-import org.slf4j.LoggerFactory;
 
 import java.io.IOException;
 import java.io.InterruptedIOException;
@@ -22,14 +20,8 @@ import java.util.stream.Stream;
  * would start without that state, although the storage shows that another metadata store has it.
  */
 final class MissingJobCheck {
-    private static final Logger LOG = LoggerFactory.getLogger(MissingJobCheck.class);
     /** Below the default of client.timeout, after which an application fails and deletes its files. */
-    private static final Duration SUBMISSION_WAIT = Duration.ofSeconds(40);
-
-    /** Returns why the job must not start, or null. */
-    private interface Search {
-        String run() throws IOException;
-    }
+    static final Duration SUBMISSION_WAIT = Duration.ofSeconds(40);
 
     private MissingJobCheck() {}
 
@@ -37,19 +29,19 @@ final class MissingJobCheck {
      * An application submits its job again whenever the daemon does not have it. A failed submission would end the application and
      * delete its files, so this exits. It blocks the dispatcher's main thread, as the write of a job graph does on Flink's own HA.
      */
-    static void beforeSubmission(Cluster cluster, String job, Object graph) throws IOException {
+    static void beforeSubmission(Cluster cluster, String job, Object graph, Duration wait) throws IOException {
         String restorePath = RunFacts.restorePath(graph);
         if (!cluster.isApplication() || restorePath == null || cluster.recovery.hasCheckpoints(job)) {
             return;
         }
         FutureTask<String> search = new FutureTask<>(
-                () -> search(job, () -> whyWithoutState(cluster, job, unchosenRecords(cluster, job, restorePath))));
+                () -> search(cluster, job, () -> whyWithoutState(cluster, job, unchosenRecords(cluster, job, restorePath))));
         Cluster.threads("holdfast-missing-job").newThread(search).start();
         String why;
         try {
-            why = search.get(SUBMISSION_WAIT.toMillis(), TimeUnit.MILLISECONDS);
+            why = search.get(wait.toMillis(), TimeUnit.MILLISECONDS);
         } catch (ExecutionException | TimeoutException e) {
-            why = "high-availability.storageDir did not respond within " + SUBMISSION_WAIT.toSeconds() + " s, so it is unknown whether "
+            why = "high-availability.storageDir did not respond within " + wait.toSeconds() + " s, so it is unknown whether "
                     + "another metadata store has state of job " + job + ". The next start repeats the check";
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
@@ -61,20 +53,13 @@ final class MissingJobCheck {
     }
 
     /** For a job whose graph the daemon has. Null: it can be recovered. The caller limits the time. */
-    static String whyNotRecoverable(Cluster cluster, String job, JsonNode listed) {
+    static String whyNotRecoverable(Cluster cluster, String job, JsonNode listed) throws IOException {
         boolean mayOwnObjects = Stream.of("checkpoints", "discards", "of_former_owners").anyMatch(field -> !listed.path(field).isEmpty());
-        return mayOwnObjects ? null : search(job, () -> whyWithoutState(cluster, job, cluster.submissions.ofOtherStores(job)));
+        return mayOwnObjects ? null : search(cluster, job, () -> whyWithoutState(cluster, job, cluster.submissions.ofOtherStores(job)));
     }
 
-    /** Flink does not require the permission to list the directory, so a job must start without it. */
-    private static String search(String job, Search search) {
-        try {
-            return search.run();
-        } catch (IOException | RuntimeException e) {
-            LOG.warn("Holdfast: job {} starts, but high-availability.storageDir was not checked for its state in another metadata "
-                    + "store: {}", job, e.toString());
-            return null;
-        }
+    private static String search(Cluster cluster, String job, StorageCheck.Search search) throws IOException {
+        return StorageCheck.ofStorageDir(cluster, "another metadata store has state of job " + job, search);
     }
 
     /** A restore path shows the user's choice only if the other store's job did not start from it too. */

@@ -1,6 +1,7 @@
 package io.holdfast.flink;
 
 import org.apache.flink.core.fs.FileStatus;
+import org.apache.flink.core.fs.Path;
 import org.apache.flink.shaded.jackson2.com.fasterxml.jackson.databind.JsonNode;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
@@ -8,7 +9,10 @@ import org.slf4j.LoggerFactory;
 import java.io.IOException;
 import java.util.List;
 
-/** After the restore of a backup, the checkpoint objects show whether a job has newer state than the daemon lists. */
+/**
+ * After the restore of a backup, the checkpoint objects show whether a job has newer state than the daemon lists, or has ended.
+ * maintenance/verify/newer_state.c applies the same rule.
+ */
 final class OutdatedBackup {
     private static final Logger LOG = LoggerFactory.getLogger(OutdatedBackup.class);
     /** A restore raises the fencing tokens by at least this much. A copy of the store continues them. */
@@ -17,7 +21,7 @@ final class OutdatedBackup {
     private OutdatedBackup() {}
 
     /** Null: the job can resume from the listed checkpoints. Only a job that has not checkpointed since a restore costs a request. */
-    static String whyNotRecoverable(JobState job, JsonNode listed) {
+    static String whyNotRecoverable(JobState job, JsonNode listed) throws IOException {
         JsonNode entries = listed.path("checkpoints");
         JsonNode newest = entries.path(entries.size() - 1);
         CheckpointObjects.Name object = CheckpointObjects.nameOf(newest);
@@ -25,25 +29,34 @@ final class OutdatedBackup {
                 || job.fence.fence - (object == null ? 0 : object.token) < TOKEN_STEP) {
             return null;
         }
+        return StorageCheck.ofStorageDir(job.cluster, "job " + job.job + " has newer checkpoints than the restored backup",
+                () -> whyOutdated(job, newest, object));
+    }
+
+    private static String whyOutdated(JobState job, JsonNode newest, CheckpointObjects.Name object) throws IOException {
         String id = job.job.toHexString();
-        CheckpointObjects.Name later;
-        try {
-            later = latestAfter(job, StateFiles.list(CheckpointObjects.directory(job.cluster, id)), newest, object);
-        } catch (IOException | RuntimeException e) {
-            LOG.warn("Holdfast: job {} resumes from a restored backup, but high-availability.storageDir was not checked for newer "
-                    + "checkpoints: {}", id, e.toString());
+        List<FileStatus> files = StateFiles.list(CheckpointObjects.directory(job.cluster, id));
+        CheckpointObjects.Name later = latestAfter(job, files, newest, object);
+        if (later == null && (object == null || !job.objects.isInDirectory(new Path(CheckpointCodec.objectOf(newest)))
+                || hasSeries(files, object.series))) {
             return null;
         }
-        if (later == null) {
-            return null;
-        }
-        String state = "checkpoint " + newest.path("id") + " of a restored backup, although it has since written checkpoint " + later.id;
+        String state = "checkpoint " + newest.path("id") + " of a restored backup, although "
+                + (later != null ? "it has since written checkpoint " + later.id : "its checkpoint objects are gone, as after a job's end");
         if (job.cluster.allowOlder) {
             LOG.warn("Holdfast: job {} resumes from {}, because {} is true", id, state, HoldfastOptions.ALLOW_OLDER.key());
             return null;
         }
-        return "job " + id + " would resume from " + state + ". To keep that state, " + MissingJobCheck.remedy(job.cluster, id)
-                + ". To repeat the later output instead, set " + HoldfastOptions.ALLOW_OLDER.key() + ": true";
+        String remedy = later != null
+                ? "To keep that state, " + MissingJobCheck.remedy(job.cluster, id) + ". To repeat the later output instead"
+                : "If it has ended: " + FlinkResults.remedy(job.cluster, "job", id) + ". To resume it from that checkpoint";
+        return "job " + id + " would resume from " + state + ". " + remedy + ", set " + HoldfastOptions.ALLOW_OLDER.key() + ": true";
+    }
+
+    private static boolean hasSeries(List<FileStatus> files, String series) {
+        return files.stream()
+                .map(each -> CheckpointObjects.Name.parse(each.getPath().getName()))
+                .anyMatch(name -> name != null && name.series.equals(series));
     }
 
     /** The IDs of different runs are not comparable, so the object of another series counts by its modification time. */

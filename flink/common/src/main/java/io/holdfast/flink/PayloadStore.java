@@ -125,11 +125,11 @@ public final class PayloadStore<T extends Serializable> implements StateHandleSt
         JsonNode quarantined = info(path(name)).path("quarantined");
         if (quarantined.isTextual() && setAside.containsKey(name)) {
             /* The new graph would fail on the same checkpoint, which would end the job. */
-            throw new IOException("Holdfast: job " + name + " is quarantined, and resumes as soon as its checkpoint can be read. To "
+            throw new IOException("Holdfast: job " + name + " is quarantined, and resumes as soon as the cause is removed. To "
                     + "start from other state, submit it with a new job ID. Reason: " + quarantined.asText());
         }
         if (kind.equals(GRAPHS)) {
-            MissingJobCheck.beforeSubmission(cluster, name, state);
+            MissingJobCheck.beforeSubmission(cluster, name, state, MissingJobCheck.SUBMISSION_WAIT);
         }
         /* An unreadable payload counts as absent, so that a new submission replaces it. */
         put(name, InstantiationUtil.serializeObject(state), quarantined.isTextual() ? "any" : "absent",
@@ -307,6 +307,11 @@ public final class PayloadStore<T extends Serializable> implements StateHandleSt
      */
     private void setAsideWhatCannotBeRecovered(Map<String, String> plans, Map<String, String> reasons) throws Exception {
         if ((cluster.isApplication() || cluster.operator.usesMarker) && !reasons.isEmpty()) {
+            for (Map.Entry<String, String> each : reasons.entrySet()) {
+                if (Recovery.isRefusal(each.getValue())) {
+                    recordRefusal(each.getKey(), each.getValue());
+                }
+            }
             throw new IOException("Holdfast: " + reasons.values().iterator().next());
         }
         plans.forEach(cluster.recovery::letGo);
@@ -317,6 +322,15 @@ public final class PayloadStore<T extends Serializable> implements StateHandleSt
             cluster.recovery.keep(name, owner);
             setAside.put(name, owner);
             quarantine(name, each.getValue());
+        }
+    }
+
+    /** The daemon and the CLI can verify a checkpoint themselves, but do not know this JobManager's configuration. */
+    private void recordRefusal(String name, String reason) {
+        try {
+            writeQuarantine(name, reason);
+        } catch (IOException e) {
+            LOG.warn("Holdfast: the reason why job {} does not start could not be stored in holdfastd: {}", name, e.toString());
         }
     }
 
@@ -342,7 +356,12 @@ public final class PayloadStore<T extends Serializable> implements StateHandleSt
         for (Map.Entry<String, String> each : setAside.entrySet()) {
             String name = each.getKey();
             try {
-                if (cluster.recovery.whyNotRecoverable(name) != null) {
+                String why = cluster.recovery.whyNotRecoverable(name);
+                if (why != null) {
+                    /* A check that had failed can now have an answer, which requires an action. */
+                    if (Recovery.isRefusal(why) && !Recovery.isRefusal(info(path(name)).path("quarantined").asText(why))) {
+                        quarantine(name, why);
+                    }
                     continue;
                 }
                 if (isApplicationStored(each.getValue())) {
@@ -375,6 +394,10 @@ public final class PayloadStore<T extends Serializable> implements StateHandleSt
                 "Holdfast: {} {} cannot be recovered and is quarantined; other jobs are not affected. Its data is kept, and it is "
                         + "recovered when the cause is removed. Reason: {}",
                 kind, name, reason);
+        writeQuarantine(name, reason);
+    }
+
+    private void writeQuarantine(String name, String reason) throws IOException {
         cluster.write(
                 new Client.Call("POST", path(name) + "/quarantine").json(Cluster.reason(reason)).fenced(fence()), cluster.commitTimeout,
                 "quarantine of " + kind + "/" + name);

@@ -350,6 +350,11 @@ public final class Recovery {
         }
     }
 
+    /** Whether a reason is the finding of a check before the start, and not a fault. As in base/quarantine_reason.h. */
+    static boolean isRefusal(String reason) {
+        return reason.startsWith("job ");
+    }
+
     /** Why a job cannot be recovered now, or null; then what was read for that is there for {@link #recover}. */
     String whyNotRecoverable(String id) throws IOException {
         JobState job = job(JobID.fromHexString(id));

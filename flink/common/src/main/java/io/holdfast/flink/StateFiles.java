@@ -1,6 +1,7 @@
 package io.holdfast.flink;
 
 import org.apache.flink.core.fs.FileStatus;
+import org.apache.flink.core.fs.FileSystem;
 import org.apache.flink.core.fs.Path;
 import org.apache.flink.runtime.checkpoint.OperatorState;
 import org.apache.flink.runtime.state.filemerging.SegmentFileStateHandle;
@@ -13,15 +14,24 @@ import java.io.FileNotFoundException;
 import java.io.IOException;
 import java.io.ObjectOutputStream;
 import java.io.OutputStream;
+import java.nio.file.AccessDeniedException;
+import java.nio.file.DirectoryIteratorException;
+import java.nio.file.DirectoryStream;
+import java.nio.file.Files;
+import java.nio.file.InvalidPathException;
+import java.nio.file.NoSuchFileException;
+import java.nio.file.NotDirectoryException;
+import java.nio.file.Paths;
+import java.nio.file.attribute.BasicFileAttributes;
 import java.util.ArrayList;
 import java.util.Collection;
 import java.util.HashMap;
-import java.util.HashSet;
 import java.util.LinkedHashSet;
 import java.util.List;
 import java.util.Map;
 import java.util.Set;
 import java.util.function.UnaryOperator;
+import java.util.stream.Collectors;
 
 /**
  * Finds and relocates the files that operator states reference. Java serialization does the traversal, because Flink has no
@@ -108,10 +118,7 @@ final class StateFiles {
         for (Path file : files) {
             Set<String> names = listings.get(file.getParent());
             if (names == null) {
-                names = new HashSet<>();
-                for (FileStatus each : list(file.getParent())) {
-                    names.add(each.getPath().getName());
-                }
+                names = accessibleNames(file.getParent());
                 listings.put(file.getParent(), names);
             }
             if (!names.contains(file.getName())) {
@@ -121,13 +128,65 @@ final class StateFiles {
         return missing;
     }
 
+    /** Flink cannot tell a local file that it may not access from a missing one. */
+    private static Set<String> accessibleNames(Path directory) throws IOException {
+        try {
+            return list(directory).stream().map(each -> each.getPath().getName()).collect(Collectors.toSet());
+        } catch (AccessDeniedException e) {
+            if (directory.getFileSystem().isDistributedFS()) {
+                throw e;
+            }
+            return Set.of();
+        }
+    }
+
     /** A directory that does not exist is empty. */
     static List<FileStatus> list(Path directory) throws IOException {
+        FileSystem files = directory.getFileSystem();
+        FileStatus[] entries;
         try {
-            FileStatus[] entries = directory.getFileSystem().listStatus(directory);
-            return entries == null ? List.of() : List.of(entries);
+            entries = files.listStatus(directory);
         } catch (FileNotFoundException e) {
+            entries = null;
+        }
+        if (entries != null) {
+            return List.of(entries);
+        }
+        return files.isDistributedFS() ? List.of() : listLocal(files, directory);
+    }
+
+    /** Flink's local file system also reports a directory as missing after an I/O error, or if a file is deleted during the listing. */
+    private static List<FileStatus> listLocal(FileSystem files, Path directory) throws IOException {
+        List<FileStatus> entries = new ArrayList<>();
+        try (DirectoryStream<java.nio.file.Path> names = Files.newDirectoryStream(Paths.get(directory.getPath()))) {
+            for (java.nio.file.Path each : names) {
+                try {
+                    entries.add(files.getFileStatus(new Path(directory, each.getFileName().toString())));
+                } catch (FileNotFoundException e) {
+                    if (existsLocally(each.toString())) {
+                        throw e;
+                    }
+                }
+            }
+        } catch (NoSuchFileException | NotDirectoryException | InvalidPathException e) {
             return List.of();
+        } catch (DirectoryIteratorException e) {
+            throw e.getCause();
+        }
+        return entries;
+    }
+
+    /** Unlike Flink's local file system, throws if the answer is unknown. */
+    static boolean exists(Path file) throws IOException {
+        FileSystem files = file.getFileSystem();
+        return files.exists(file) || (!files.isDistributedFS() && existsLocally(file.getPath()));
+    }
+
+    private static boolean existsLocally(String file) throws IOException {
+        try {
+            return Files.readAttributes(Paths.get(file), BasicFileAttributes.class) != null;
+        } catch (NoSuchFileException | InvalidPathException e) {
+            return false;
         }
     }
 }

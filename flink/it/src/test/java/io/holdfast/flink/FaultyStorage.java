@@ -8,6 +8,7 @@ import org.apache.flink.core.fs.FileSystemFactory;
 import org.apache.flink.core.fs.Path;
 import org.apache.flink.core.fs.local.LocalFileSystem;
 
+import java.io.FileNotFoundException;
 import java.io.IOException;
 import java.net.URI;
 import java.util.Map;
@@ -19,7 +20,7 @@ public final class FaultyStorage extends LocalFileSystem {
     static final Map<String, Hook> HOOKS = new ConcurrentHashMap<>();
 
     interface Hook {
-        /** {@code operation} is "create", "open" or "list". */
+        /** {@code operation} is "create", "open", "exists" or "list". */
         void before(String operation, java.nio.file.Path file) throws Exception;
     }
 
@@ -42,6 +43,8 @@ public final class FaultyStorage extends LocalFileSystem {
                 if (path.getPath().startsWith(each.getKey())) {
                     each.getValue().before(operation, java.nio.file.Path.of(path.getPath()));
                 }
+            } catch (FileNotFoundException e) {
+                throw e;
             } catch (Exception e) {
                 throw new IOException(e);
             }
@@ -63,6 +66,12 @@ public final class FaultyStorage extends LocalFileSystem {
     public FSDataInputStream open(Path path) throws IOException {
         before("open", path);
         return super.open(path);
+    }
+
+    @Override
+    public boolean exists(Path path) throws IOException {
+        before("exists", path);
+        return super.exists(path);
     }
 
     @Override

@@ -1,6 +1,7 @@
 package io.holdfast.flink;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
+import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
@@ -53,9 +54,35 @@ class OutdatedBackupTest extends Leading {
         secondObject();
         newStore(3000, STEP);
         assertEquals(List.of(), recoverable());
-        leadAgain("execution.target", "embedded");
-        assertTrue(assertThrows(IOException.class, this::recoverable).getMessage().contains("written checkpoint 2"));
         leadAgain(HoldfastOptions.ALLOW_OLDER.key(), "true");
+        assertEquals(List.of(NAME), recoverable());
+    }
+
+    @Test
+    void an_application_records_its_refusal_until_it_starts() throws Exception {
+        secondObject();
+        newStore(3000, STEP, "execution.target", "embedded");
+        String message = assertThrows(IOException.class, this::recoverable).getMessage();
+        assertTrue(message.contains("written checkpoint 2"), message);
+        assertEquals(message, "Holdfast: " + daemon.quarantined("graphs", NAME));
+        leadAgain("execution.target", "embedded", HoldfastOptions.ALLOW_OLDER.key(), "true");
+        assertEquals(List.of(NAME), recoverable());
+        assertNull(daemon.quarantined("graphs", NAME));
+    }
+
+    @Test
+    void a_job_that_has_ended_since_the_backup_resumes_only_with_the_option() throws Exception {
+        Files.delete(object(JOB, 1));
+        newStore(3000, STEP);
+        assertEquals(List.of(), recoverable());
+        assertTrue(daemon.quarantined("graphs", NAME).contains("`holdfast jobs delete default/test " + NAME + "`"));
+        leadAgain(HoldfastOptions.ALLOW_OLDER.key(), "true");
+        assertEquals(List.of(NAME), recoverable());
+    }
+
+    @Test
+    void a_new_storage_dir_does_not_show_the_end_of_a_job() throws Exception {
+        newStore(3000, STEP, "high-availability.storageDir", folder.resolve("other").toUri().toString());
         assertEquals(List.of(NAME), recoverable());
     }
 
