@@ -3385,6 +3385,7 @@ paths:
                             id: {type: integer}
                             path: {type: string, nullable: true}
                             completed_ms: {type: integer}
+                            from_backup: {type: boolean, description: Present if the checkpoint is from a restored backup. The job may have newer ones.}
                       additionalProperties: true
                   applications: {type: array, items: {type: string}}
                   quarantines: {type: array, items: {type: string}}
@@ -3470,6 +3471,7 @@ paths:
                             id: {type: integer}
                             path: {type: string, nullable: true}
                             completed_ms: {type: integer}
+                            from_backup: {type: boolean, description: Present if the checkpoint is from a restored backup. The job may have newer ones.}
                       additionalProperties: true
                   applications: {type: array, items: {type: string}}
                   quarantines: {type: array, items: {type: string}}
@@ -3651,6 +3653,8 @@ paths:
                             properties:
                               id: {type: integer}
                               pointer: {type: string, nullable: true}
+                              completed_ms: {type: integer}
+                              object: {type: string, description: The URI of the checkpoint object.}
                               quarantined: {type: string, nullable: true}
                 additionalProperties: true
         default:
@@ -3699,6 +3703,8 @@ paths:
                             properties:
                               id: {type: integer}
                               pointer: {type: string, nullable: true}
+                              completed_ms: {type: integer}
+                              object: {type: string, description: The URI of the checkpoint object.}
                               quarantined: {type: string, nullable: true}
                   job: {type: string, nullable: true}
                 additionalProperties: true

@@ -48,7 +48,7 @@ static int verdict_exit(struct hf_cli *cli, const json_t *answer, enum hf_restor
                              cli->opt.dry_run ? "would be" : "was",
                              verdict == HF_NOT_CHECKED
                                  ? "was not checked. Check that its files exist"
-                                 : "cannot be recovered. Restore its files");
+                                 : "cannot be recovered. Remove the cause above");
     if (verdict == HF_NOT_CHECKED)
         return hf_cli_undo_not_checked(cli);
     if (json_object_get(answer, "application") != NULL)
@@ -57,11 +57,12 @@ static int verdict_exit(struct hf_cli *cli, const json_t *answer, enum hf_restor
             "the application %s restored, but cannot be recovered. Restore its files before you "
             "start a JobManager, or drop it again with `holdfast repair --drop-job`",
             cli->opt.dry_run ? "would be" : "was");
-    return hf_cli_refuse(HF_CORRUPT,
-                         "the HA metadata %s restored, but a job cannot be recovered. Restore its "
-                         "files before you start a JobManager, or delete the job with `holdfast "
-                         "jobs delete`",
-                         cli->opt.dry_run ? "would be" : "was");
+    return hf_cli_refuse(
+        HF_CORRUPT,
+        "the HA metadata %s restored, but a job cannot be recovered. Remove the "
+        "cause above before you start a JobManager, or delete the job with `holdfast "
+        "jobs delete`",
+        cli->opt.dry_run ? "would be" : "was");
 }
 
 /* A daemon that reports no "kind" cannot check a restore, and has no deleted clusters. */

@@ -1,5 +1,6 @@
 /* `holdfast clusters delete` and `jobs delete`. The daemon makes the plan, and deletes only if
  * the plan's ID still describes its data (store/catalog_deletion.h). */
+#include "base/quarantine_reason.h"
 #include "base/memory.h"
 #include "cli/checkpoints/checkpoint.h"
 #include "cli/checkpoints/file_removal.h"
@@ -28,6 +29,22 @@ static bool has_unread_records(const json_t *job)
            json_object_get(job, "records_read") == NULL;
 }
 
+static bool is_from_backup(const json_t *job)
+{
+    return json_is_true(json_object_get(json_object_get(job, "checkpoint"), "from_backup"));
+}
+
+/* Why the plugin does not start a job whose files may be intact, or NULL. */
+static const char *refusal_of(const json_t *job)
+{
+    const char *recorded = hf_cli_text(json_object_get(job, "graph"), "quarantined", "");
+    const char *found = hf_cli_text(json_object_get(job, "recovery"), "reason", "");
+
+    if (hf_quarantine_is_refusal(recorded))
+        return recorded;
+    return hf_quarantine_is_refusal(found) ? found : NULL;
+}
+
 static const char *next_start_cell(const json_t *job, char *out)
 {
     const json_t *checkpoint = json_object_get(job, "checkpoint");
@@ -37,11 +54,16 @@ static const char *next_start_cell(const json_t *job, char *out)
         return "not recovered";
     if (has_unread_records(job))
         return "not checked: it may have ended or advanced in failsafe mode";
+    if (refusal_of(job) != NULL)
+        return "does not start";
     if (!json_is_object(checkpoint))
         return is_quarantined ? "restarts if readable; no checkpoint"
                               : "restarts from its restore path, if any";
     snprintf(out, HF_CLI_CELL_SIZE, "resumes from checkpoint %lld%s",
-             (long long)hf_json_int(checkpoint, "id"), is_quarantined ? " if readable" : "");
+             (long long)hf_json_int(checkpoint, "id"),
+             is_from_backup(job) ? " unless a newer one exists"
+             : is_quarantined    ? " if readable"
+                                 : "");
     return out;
 }
 
@@ -62,7 +84,17 @@ static void print_jobs(struct hf_cli *cli, const json_t *jobs)
     json_array_foreach(jobs, i, job)
     {
         const char *path = hf_cli_text(json_object_get(job, "checkpoint"), "path", "");
-        if (path[0] != '\0')
+        const char *refusal = refusal_of(job);
+        const char *end = refusal != NULL ? strstr(refusal, ". ") : NULL;
+        if (refusal != NULL)
+            hf_cli_print(cli->out, "%.*s\n",
+                         (int)(end != NULL ? (size_t)(end - refusal) : strlen(refusal)), refusal);
+        if (path[0] != '\0' && is_from_backup(job))
+            hf_cli_print(cli->out,
+                         "checkpoint of %.8s in the restored backup: %s\nTo find its latest "
+                         "checkpoint, run `holdfast recover %s`.\n",
+                         hf_cli_text(job, "id", ""), path, hf_cli_text(job, "id", ""));
+        else if (path[0] != '\0')
             hf_cli_print(cli->out, "latest %scheckpoint of %.8s: %s\n",
                          has_unread_records(job) ? "reported " : "", hf_cli_text(job, "id", ""),
                          path);

@@ -1,5 +1,6 @@
 #include "cli/service/trash_check.h"
 
+#include "base/quarantine_reason.h"
 #include "cli/checkpoints/checkpoint.h"
 #include "cli/checkpoints/gc.h"
 #include "cli/common/daemon_api.h"
@@ -25,6 +26,8 @@ static void job_check(struct hf_cli *cli, struct hf_gc_evidence *storage,
     if (v.verdict != HF_RESTORABLE)
         hf_cli_warn("%s %s is %s: %s", job->is_application ? "application" : "job", job->job,
                     hf_restorability_name(v.verdict), v.reason.text);
+    for (size_t i = 0; hf_quarantine_is_refusal(v.reason.text) && i < json_array_size(v.notes); i++)
+        hf_cli_warn("%s", json_string_value(json_array_get(v.notes, i)));
     if (v.verdict != HF_RESTORABLE && *worst != HF_NOT_RESTORABLE)
         *worst = v.verdict;
     hf_verification_release(&v);

@@ -15,14 +15,15 @@ static void history_wire(struct hf_wire *w, struct hf_job_history *history)
 
 static void recovery_wire(struct hf_wire *w, struct hf_job_recovery *r)
 {
-    const char **texts[] = {&r->job,    &r->graph_uri,  &r->blob_dir, &r->handle_uri,
-                            &r->object, &r->checkpoint, &r->state_id};
+    const char **texts[] = {&r->job,        &r->graph_uri, &r->blob_dir, &r->handle_uri, &r->object,
+                            &r->checkpoint, &r->state_id,  &r->note,     &r->objects_dir};
 
     for (size_t i = 0; i < HF_COUNT_OF(texts); i++)
         hf_wire_borrowed(w, texts[i]);
     HF_WIRE(w, r->checkpoint_id);
     HF_WIRE(w, r->is_checkpoint_zero);
     HF_WIRE(w, r->lacks_metadata);
+    HF_WIRE(w, r->newer);
     hf_wire_json(w, &r->snapshots);
     hf_wire_json(w, &r->older_handles);
     hf_wire_error(w, &r->obstacle);

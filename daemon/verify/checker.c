@@ -212,6 +212,7 @@ static void order_send(struct hf_attempt *check, struct hf_stored_job *source)
             "job ends");
     }
     refusal_apply(c, job, source);
+    hf_stored_job_seek_newer_state(c->service, job->entry.listed.cluster, source);
     check->graph_revision = source->graph_revision;
     check->absence = source->absence;
     job->has_new_stores = false;

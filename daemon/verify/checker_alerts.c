@@ -1,5 +1,6 @@
 /* The record tells the next leader which jobs have an alert, so that the alert continues until that
  * leader has checked the job. It is written only when an alert begins or ends. */
+#include "base/quarantine_reason.h"
 #include "daemon/verify/checker_parts.h"
 
 #include "base/log.h"
@@ -54,6 +55,9 @@ static void alert_raise(struct hf_checker *c, const struct hf_checked_job *job)
         snprintf(advice, sizeof advice,
                  "Run `holdfast recover %s %s`. If it cannot put the files back and the job is "
                  "still running, take a savepoint now, and add --folder for it",
+                 label.text, l->id);
+    if (hf_quarantine_is_refusal(job->failure))
+        snprintf(advice, sizeof advice, "Run `holdfast checkpoints verify %s %s` for the remedy",
                  label.text, l->id);
     if (strstr(job->failure, HF_VERIFY_REFUSED) != NULL)
         snprintf(advice, sizeof advice,

@@ -122,6 +122,53 @@ static bool catalog_read(struct hf_keyspace ks, const struct hf_cluster_ref *ref
     return true;
 }
 
+static bool has_entries(struct hf_keyspace ks, const char *place, const char *id, const char *list)
+{
+    struct hf_walk walk;
+    char suffix[64];
+
+    snprintf(suffix, sizeof suffix, "/jobs/%.32s/%s/", id, list);
+    hf_walk_init(&walk, ks, place, suffix);
+    return hf_walk_step(&walk);
+}
+
+/* Such entries explain the objects of a job without checkpoints. */
+static bool has_other_entries(struct hf_keyspace ks, const char *cluster, const char *id)
+{
+    struct hf_former_walk former = {0};
+    bool has_any = has_entries(ks, cluster, id, "discards");
+
+    while (!has_any && hf_former_walk_next(ks, cluster, &former))
+        has_any = has_entries(ks, former.prefix, id, "checkpoints");
+    return has_any;
+}
+
+void hf_stored_job_seek_newer_state(struct hf_service *service, const char *cluster,
+                                    struct hf_stored_job *source)
+{
+    struct hf_running_job *job = &source->job;
+    struct hf_newer_state_search search = {0};
+    const struct hf_keyspace ks = service->ops->confirmed(service, &search.store.revision);
+    struct hf_leader_info leader;
+    struct hf_cluster_info info;
+    struct hf_cluster_ref ref;
+    char ns[HF_NAME_MAX + 1];
+    char name[HF_NAME_MAX + 1];
+
+    snprintf(ref.path, sizeof ref.path, "%s", cluster);
+    if (source->kind != HF_SOURCE_PLUGIN || service->store_id == NULL ||
+        service->store_made_ms == NULL || hf_leader_get(ks, cluster, &leader) ||
+        !hf_cluster_get(ks, &ref, &info) || !hf_cluster_ref_names(cluster, ns, name, sizeof ns) ||
+        (job->count == 0 && has_other_entries(ks, cluster, job->recovery.job)))
+        return;
+    hf_hex_encode(service->store_id->bytes, sizeof service->store_id->bytes, search.store_id);
+    search.store.made_ms = *service->store_made_ms;
+    if (job->count > 0)
+        hf_newer_state_set_checkpoint(&search, hf_text_or(job->recovery.object, ""),
+                                      job->retained[job->count - 1].completed_ms);
+    hf_newer_state_request(&job->recovery, &search, info.storage_dir, name);
+}
+
 /* ---------------------------------------------------------------------------- ZooKeeper tree */
 
 /* Goes through the children of a znode. */

@@ -24,7 +24,11 @@ struct hf_stored_job {
 bool hf_stored_job_read(struct hf_keyspace ks, const struct hf_config *config, const char *cluster,
                         const char *id, struct hf_stored_job *out);
 
-/* The same from the observer's records alone, which remain after the job has ended. */
+/* Lets the check of a plugin job that no JobManager leads search for newer state than the store has. */
+void hf_stored_job_seek_newer_state(struct hf_service *service, const char *cluster,
+                                    struct hf_stored_job *source);
+
+/* The same as hf_stored_job_read, from the observer's records alone, which remain after the job has ended. */
 bool hf_stored_job_read_observed(struct hf_keyspace ks, const char *cluster, const char *id,
                                  struct hf_stored_job *out);
 

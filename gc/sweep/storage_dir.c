@@ -220,26 +220,44 @@ static struct hf_bytes take_field(struct hf_bytes *text)
     return field;
 }
 
-static bool is_decimal(struct hf_bytes text)
+static bool take_decimal(struct hf_bytes *text, uint64_t *out)
 {
-    for (size_t i = 0; i < text.size; i++) {
-        if (text.data[i] < '0' || text.data[i] > '9')
+    const struct hf_bytes field = take_field(text);
+
+    *out = 0;
+    for (size_t i = 0; i < field.size; i++) {
+        if (field.data[i] < '0' || field.data[i] > '9')
             return false;
+        *out = *out < UINT64_MAX / 10 ? *out * 10 + (uint64_t)(field.data[i] - '0') : UINT64_MAX;
     }
-    return text.size > 0;
+    return field.size > 0;
+}
+
+static bool hex_copy(struct hf_bytes field, char *out, size_t size)
+{
+    return hf_hex_is(field, size - 1) && hf_bytes_text(field, out, size);
+}
+
+bool hf_object_name_parse(struct hf_bytes name, struct hf_object_name *out)
+{
+    return take_prefix(&name, "checkpoint-") && take_decimal(&name, &out->id) &&
+           hex_copy(take_field(&name), out->series, sizeof out->series) &&
+           take_decimal(&name, &out->token) && hex_copy(name, out->suffix, sizeof out->suffix);
+}
+
+bool hf_object_name_equal(const struct hf_object_name *a, const struct hf_object_name *b)
+{
+    return a->id == b->id && a->token == b->token && strcmp(a->series, b->series) == 0 &&
+           strcmp(a->suffix, b->suffix) == 0;
 }
 
 static bool is_object_name(struct hf_bytes name, bool *out_is_imported)
 {
-    enum { SERIES_DIGITS = 12, SUFFIX_DIGITS = 8 };
+    struct hf_object_name object;
+    const bool is_object = hf_object_name_parse(hf_gc_name_intended(name), &object);
 
-    name = hf_gc_name_intended(name);
-    if (!take_prefix(&name, "checkpoint-") || !is_decimal(take_field(&name)) ||
-        !hf_hex_is(take_field(&name), SERIES_DIGITS))
-        return false;
-    const struct hf_bytes token = take_field(&name);
-    *out_is_imported = hf_bytes_equal(token, HF_BYTES_OF_STRING("0"));
-    return is_decimal(token) && hf_hex_is(name, SUFFIX_DIGITS);
+    *out_is_imported = is_object && object.token == 0;
+    return is_object;
 }
 
 struct hf_bytes hf_storage_dir_writer(struct hf_bytes name)

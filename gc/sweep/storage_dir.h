@@ -86,6 +86,16 @@ size_t hf_storage_dir_state_name(struct hf_bytes text);
 /* Whether a file with this name, in a directory with this name, is a checkpoint object. */
 bool hf_storage_dir_is_object(struct hf_bytes directory, struct hf_bytes name);
 
+/* checkpoint-ID-SERIES-TOKEN-SUFFIX */
+struct hf_object_name {
+    uint64_t id;
+    char series[13]; /* identifies one run of the job */
+    uint64_t token;  /* 0: an import has written the object */
+    char suffix[9];
+};
+bool hf_object_name_parse(struct hf_bytes name, struct hf_object_name *out);
+bool hf_object_name_equal(const struct hf_object_name *a, const struct hf_object_name *b);
+
 /* The series and the fencing token in an object's name, which identify one leadership of one run. */
 struct hf_bytes hf_storage_dir_writer(struct hf_bytes name);
 

@@ -1,10 +1,12 @@
 #include "maintenance/inventory/daemon_recovery.h"
 
 #include "backends/common/json_buf.h"
+#include "base/text.h"
 #include "gc/formats/ha_files.h"
 #include "gc/recovery_choice.h"
 #include "maintenance/inventory/failsafe_records.h"
 #include "maintenance/orphans/archive.h"
+#include "maintenance/roots/checkpoint_object.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -14,8 +16,8 @@ static const char *keep(struct hf_job_recovery *out, const char *text)
     return hf_job_recovery_keep(out, HF_BYTES_OF_STRING(text));
 }
 
-/* The daemon lists checkpoints oldest first. */
-static void take_checkpoint(const json_t *lists, struct hf_job_recovery *out)
+/* Returns the entry, or NULL. The daemon lists checkpoints oldest first. */
+static const json_t *take_checkpoint(const json_t *lists, struct hf_job_recovery *out)
 {
     enum hf_recovery_choice choice = HF_RECOVERS_NOTHING;
     const json_t *chosen = NULL;
@@ -34,6 +36,42 @@ static void take_checkpoint(const json_t *lists, struct hf_job_recovery *out)
     else if (reason[0] != '\0')
         hf_error_set(&out->obstacle, HF_CORRUPT, "all checkpoints of the job are quarantined: %s",
                      reason);
+    return chosen;
+}
+
+/* For a job that no JobManager leads. `newest` is its checkpoint entry, or NULL. */
+static void seek_newer_state(struct hf_daemon_api api, const json_t *cluster, const json_t *lists,
+                             const json_t *newest, struct hf_job_recovery *out)
+{
+    struct hf_newer_state_search search = {0};
+    json_auto_t *daemon = NULL;
+    struct hf_error why = {0};
+
+    if (newest != NULL)
+        hf_newer_state_set_checkpoint(
+            &search, hf_text_or(hf_json_text(newest, "object"), hf_checkpoint_object(newest)),
+            (uint64_t)hf_json_int(newest, "completed_ms"));
+    const json_t *revision = json_object_get(lists, "revision");
+    const bool is_current =
+        newest == NULL
+            ? json_array_size(json_object_get(lists, "discards")) > 0 ||
+                  json_array_size(json_object_get(lists, "of_former_owners")) > 0
+            : json_object_get(newest, "completed_ms") == NULL ||
+                  (revision != NULL && !hf_is_restore_step(search.object.token,
+                                                           (uint64_t)json_integer_value(revision)));
+    if (is_current || out->job == NULL || out->obstacle.status != HF_OK)
+        return;
+    const enum hf_status status = api.get(api.arg, "/v1/status", &daemon, &why);
+    if (status == HF_FORBIDDEN)
+        out->note =
+            "not checked for newer state than the daemon has, which requires a read-only token";
+    else if (status != HF_OK)
+        hf_error_set(&out->obstacle, HF_UNAVAILABLE, "not checked for newer state: %s", why.text);
+    hf_text_copy(search.store_id, sizeof search.store_id, hf_json_text(daemon, "store_id"));
+    search.store = (struct hf_store_age){(uint64_t)hf_json_int(daemon, "store_made_ms"),
+                                         (uint64_t)hf_json_int(daemon, "revision")};
+    hf_newer_state_request(out, &search, hf_json_text(cluster, "storage_dir"),
+                           hf_json_text(cluster, "cluster"));
 }
 
 static enum hf_status take_graph(struct hf_daemon_api api, const char *path, const char *query,
@@ -102,19 +140,21 @@ static enum hf_status job_read(struct hf_daemon_api api, const char *path, const
     if (status == HF_OK)
         status = hf_daemon_get(&api, &about, err, "%s/jobs/%s", path, job);
     const json_t *graph = json_object_get(about, "graph");
+    const bool is_led = hf_json_text(about, "holder")[0] != '\0';
     if (status == HF_OK && json_is_object(graph))
-        status =
-            take_graph(api, path, "", graph, hf_json_text(about, "holder")[0] != '\0', out, err);
+        status = take_graph(api, path, "", graph, is_led, out, err);
     if (status == HF_OK)
         status = hf_daemon_get(&api, &lists, err, "%s/jobs/%s/checkpoints", path, job);
     if (status != HF_OK)
         return status;
     const bool has_records = hf_failsafe_records_add(places, job, lists, &unread) == HF_OK;
-    take_checkpoint(lists, out);
+    const json_t *newest = take_checkpoint(lists, out);
     if (!has_records && out->obstacle.status == HF_OK)
         out->obstacle = unread;
     take_refusal(json_object_get(about, "recovery"), out);
     take_blob_dir(cluster, out);
+    if (!is_led)
+        seek_newer_state(api, cluster, lists, newest, out);
     return HF_OK;
 }
 
@@ -137,7 +177,7 @@ void hf_daemon_trashed_job_recovery(struct hf_daemon_api api, const char *path,
     if (out->job != NULL && take_graph(api, path, query, job, false, out, &why) != HF_OK)
         hf_error_set(&out->obstacle, why.status == HF_CORRUPT ? HF_CORRUPT : HF_UNAVAILABLE,
                      "the job graph could not be read: %s", why.text);
-    take_checkpoint(job, out);
+    seek_newer_state(api, answer, job, take_checkpoint(job, out), out);
     take_blob_dir(answer, out);
 }
 

@@ -117,6 +117,10 @@ enum hf_status hf_misplaced_defer(struct hf_state_files *files,
 /* Adds each deferred file to `files`, at the path where it is. */
 void hf_misplaced_find(struct hf_state_files *files, const struct hf_job_recovery *job);
 
+/* ------------------------------------------------------------------------- newer_state.c */
+
+void hf_check_newer_state(struct hf_check *c, const struct hf_job_recovery *job);
+
 /* ------------------------------------------------------------------------------- graph.c */
 
 /* Checks the job graph and its blobs. Returns whether *graph was read. */

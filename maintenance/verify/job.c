@@ -1,5 +1,6 @@
 /* Checks everything that a JobManager reads to recover a job. */
 #include "backends/common/json_buf.h"
+#include "base/quarantine_reason.h"
 #include "maintenance/roots/checkpoint_object.h"
 #include "maintenance/verify/check.h"
 
@@ -82,7 +83,14 @@ void hf_job_recovery_quarantine(struct hf_job_recovery *job, const char *reason)
 {
     enum { HEAD = 220, TAIL = 220 };
     size_t size = strlen(reason);
+    const char *remedy = strstr(reason, ". ");
 
+    if (hf_quarantine_is_refusal(reason) && remedy != NULL) {
+        hf_error_set(&job->obstacle, HF_CORRUPT, "%.*s, so the last JobManager did not start it",
+                     (int)(remedy - reason), reason);
+        job->note = hf_job_recovery_keep(job, HF_BYTES_OF_STRING(remedy + 2));
+        return;
+    }
     if (size <= HEAD + TAIL) {
         hf_error_set(&job->obstacle, HF_CORRUPT, "the job graph is quarantined: %s", reason);
         return;
@@ -109,10 +117,19 @@ static void check_start(struct hf_check *c, const struct hf_graph_file *graph)
         hf_check_problem(c, HF_NOT_CHECKED, "",
                          "the restore path in the job graph was not checked (limits "
                          "HF_JAVA_OUTLINE_ELEMENT_BYTES and HF_GC_FILES_PATH_MAX)");
-    else if (graph->restore_path[0] == '\0')
-        hf_check_note(c, "the job has no checkpoint, and would start with empty state");
-    else
+    else if (graph->restore_path[0] != '\0')
         hf_check_restore_path(c, graph->restore_path);
+    else if (!hf_quarantine_is_refusal(c->out->reason.text))
+        hf_check_note(c, "the job has no checkpoint, and would start with empty state");
+}
+
+static void notes_add(struct hf_check *c, const char *text)
+{
+    while (is_given(text)) {
+        const char *next = strstr(text, ". To ");
+        hf_check_note(c, "%.*s", (int)(next != NULL ? (size_t)(next - text) : strlen(text)), text);
+        text = next != NULL ? next + 2 : NULL;
+    }
 }
 
 void hf_verify_job(struct hf_verifier *verifier, const struct hf_job_recovery *job,
@@ -133,8 +150,11 @@ void hf_verify_job(struct hf_verifier *verifier, const struct hf_job_recovery *j
         hf_check_problem(&c,
                          job->obstacle.status == HF_CORRUPT ? HF_NOT_RESTORABLE : HF_NOT_CHECKED,
                          "", "%s", job->obstacle.text);
+    notes_add(&c, job->note);
     /* The checkpoint comes first, because a running job soon replaces it. */
     c.part = HF_VERIFY_CHECKPOINT;
+    if (job->obstacle.status != HF_CORRUPT)
+        hf_check_newer_state(&c, job);
     out->checkpoint_id = job->checkpoint_id;
     out->has_checkpoint_id = hf_check_has_id(job);
     if (is_given(job->handle_uri))

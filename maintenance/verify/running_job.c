@@ -2,6 +2,7 @@
 
 #include "backends/common/json_buf.h"
 #include "base/memory.h"
+#include "base/quarantine_reason.h"
 #include "base/text.h"
 #include "loop/clock.h"
 #include "maintenance/verify/check.h"
@@ -266,7 +267,9 @@ void hf_running_job_verify(struct hf_files_by_uri *places, const struct hf_runni
         const char *path = hf_json_text(fault, "path");
         hf_job_verdict_set(out, HF_NOT_RESTORABLE, "%s", v.reason.text);
         bool skips_newest = newest != NULL && v.part == HF_VERIFY_CHECKPOINT && path[0] != '\0';
-        restorable_find(verifier, job, job->count - skips_newest, &out->last_restorable);
+        /* The checkpoints of a refused job are outdated, although they may be complete. */
+        if (!hf_quarantine_is_refusal(v.reason.text))
+            restorable_find(verifier, job, job->count - skips_newest, &out->last_restorable);
         blockage_find(verifier, &job->recovery, known_at, history, out);
     }
     hf_verification_release(&v);

@@ -8,6 +8,7 @@
 #define HF_MAINTENANCE_VERIFY_VERIFIER_H
 
 #include "maintenance/storage/files_by_uri.h"
+#include "maintenance/verify/newer_state.h"
 
 #include <jansson.h>
 
@@ -165,6 +166,11 @@ struct hf_job_recovery {
     /* What the HA store already shows: HF_CORRUPT if the job cannot be recovered, such as with a
      * quarantined graph, or another status if part of the HA metadata is unknown. */
     struct hf_error obstacle;
+    /* Becomes one note for each sentence that begins with "To". */
+    const char *note;
+    /* See hf_newer_state_request. */
+    const char *objects_dir;
+    struct hf_newer_state_search newer;
     /* Owns the members above, if a function has filled the struct. */
     json_t *memory;
 };

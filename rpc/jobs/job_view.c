@@ -355,8 +355,14 @@ static const char *quarantine_cause(const struct hf_job_view *view)
 {
     struct hf_payload_info graph;
 
-    return hf_payload_get(view->cluster->ks, &view->cluster->ref, "graphs", view->id, &graph) &&
-                   hf_quarantine_is_for_checkpoint(graph.quarantined)
+    if (!hf_payload_get(view->cluster->ks, &view->cluster->ref, "graphs", view->id, &graph))
+        graph.quarantined[0] = '\0';
+    if (hf_quarantine_is_refusal(graph.quarantined))
+        return "A JobManager has found newer state or signs of the job's end, and did not start "
+               "the job";
+    if (hf_quarantine_is_for_failed_check(graph.quarantined))
+        return "A JobManager could not check the storage before the job's start";
+    return hf_quarantine_is_for_checkpoint(graph.quarantined)
                ? "A JobManager could not read the latest checkpoint"
                : "A JobManager could not read the job graph";
 }

@@ -5,6 +5,7 @@
 #include "base/memory.h"
 #include "base/text.h"
 #include "gc/recovery_choice.h"
+#include "gc/store_age.h"
 #include "rpc/jobs/job_view.h"
 #include "rpc/jobs/zookeeper_clusters.h"
 #include "rpc/routes/pages.h"
@@ -32,8 +33,11 @@ static bool is_recovered(struct hf_edit e, const char *kind, const char *id)
 }
 
 /* The checkpoint that the plugin tries first, or null. *out_has_any: the job has checkpoints. */
-static json_t *resume_point(struct hf_edit e, const char *job, bool *out_has_any)
+static json_t *resume_point(struct hf_service *service, struct hf_edit e, const char *job,
+                            bool *out_has_any)
 {
+    struct hf_store_age store = {service->store_made_ms != NULL ? *service->store_made_ms : 0, 0};
+    bool is_from_backup = false;
     struct hf_checkpoint_info newest = {.id = 0};
     struct hf_checkpoint_info info;
     struct hf_walk walk;
@@ -42,19 +46,23 @@ static json_t *resume_point(struct hf_edit e, const char *job, bool *out_has_any
 
     snprintf(suffix, sizeof suffix, "/jobs/%s/checkpoints/", job);
     hf_walk_init(&walk, e.ks, e.ref->path, suffix);
+    service->ops->confirmed(service, &store.revision);
     *out_has_any = false;
     while (hf_walk_step(&walk)) {
         *out_has_any = true;
         if (!hf_checkpoint_decode(walk.entry.value, &info))
             continue;
-        if (hf_recovery_choice_offer(&choice, info.quarantined))
+        if (hf_recovery_choice_offer(&choice, info.quarantined)) {
             newest = info;
+            is_from_backup =
+                hf_is_from_backup(store, walk.entry.create_revision, info.completed_ms);
+        }
     }
     if (choice == HF_RECOVERS_NOTHING)
         return json_null();
-    return json_pack("{s:I, s:o, s:I}", "id", (json_int_t)newest.id, "path",
-                     hf_json_bytes(newest.pointer), "completed_ms",
-                     (json_int_t)newest.completed_ms);
+    return json_pack("{s:I, s:o, s:I, s:o*}", "id", (json_int_t)newest.id, "path",
+                     hf_json_bytes(newest.pointer), "completed_ms", (json_int_t)newest.completed_ms,
+                     "from_backup", is_from_backup ? json_true() : NULL);
 }
 
 static json_t *planned_jobs(struct hf_call *call, struct hf_edit e, const char *only)
@@ -70,7 +78,7 @@ static json_t *planned_jobs(struct hf_call *call, struct hf_edit e, const char *
         if (id == NULL || (only[0] != '\0' && strcmp(id, only) != 0))
             continue;
         bool has_checkpoints;
-        json_t *checkpoint = resume_point(e, id, &has_checkpoints);
+        json_t *checkpoint = resume_point(call->service, e, id, &has_checkpoints);
         bool can_start = !has_checkpoints || json_is_object(checkpoint);
         json_object_set_new(job, "recovered",
                             json_boolean(can_start && is_recovered(e, "graphs", id)));
@@ -381,11 +389,15 @@ static void contents_add(void *arg, const struct hf_trash_payload *payload)
     json_t *checkpoints = json_array();
     hf_walk_init(&walk, contents->ks, payload->data, "/checkpoints/");
     while (hf_walk_step(&walk)) {
-        if (hf_checkpoint_decode(walk.entry.value, &info))
-            json_array_append_new(checkpoints,
-                                  json_pack("{s:I, s:o, s:o}", "id", (json_int_t)info.id, "pointer",
-                                            hf_json_bytes(info.pointer), "quarantined",
-                                            hf_json_bytes(info.quarantined)));
+        if (!hf_checkpoint_decode(walk.entry.value, &info))
+            continue;
+        json_auto_t *properties = hf_json_stored(info.properties);
+        json_array_append_new(
+            checkpoints,
+            json_pack("{s:I, s:o, s:I, s:O*, s:o}", "id", (json_int_t)info.id, "pointer",
+                      hf_json_bytes(info.pointer), "completed_ms", (json_int_t)info.completed_ms,
+                      "object", json_object_get(properties, "object"), "quarantined",
+                      hf_json_bytes(info.quarantined)));
     }
     const char *reason = payload->info.quarantined;
     json_t *job = json_pack("{s:s, s:s?, s:o}", "id", payload->id, "quarantined",

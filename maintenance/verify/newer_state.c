@@ -1,0 +1,226 @@
+#include "maintenance/verify/newer_state.h"
+
+#include "base/memory.h"
+#include "base/text.h"
+#include "base/uri.h"
+#include "maintenance/verify/check.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#define FROM_BACKUP \
+    "job %s would resume from checkpoint %" PRIu64 " of a restored backup, although "
+#define ALLOW_OLDER "start the JobManager with holdfast.recovery.allow-older-checkpoint: true"
+#define RESUBMIT                                                                                \
+    "stop the cluster, run `holdfast jobs delete`, and start the job from the checkpoint that " \
+    "`holdfast recover` names"
+
+/* An import may spell the scheme and the authority differently. */
+static uint64_t directory_hash(const char *uri, size_t size)
+{
+    const struct hf_uri parsed = hf_uri_parse_bytes((struct hf_bytes){(const uint8_t *)uri, size});
+
+    return hf_text_hash(HF_TEXT_HASH, parsed.path, parsed.path_size);
+}
+
+void hf_newer_state_set_checkpoint(struct hf_newer_state_search *search, const char *object,
+                                   uint64_t completed_ms)
+{
+    const char *slash = strrchr(object, '/');
+
+    search->has_checkpoint = true;
+    search->completed_ms = completed_ms;
+    search->has_object =
+        slash != NULL && hf_object_name_parse(HF_BYTES_OF_STRING(slash + 1), &search->object);
+    if (search->has_object)
+        search->object_directory = directory_hash(object, (size_t)(slash - object));
+    else
+        search->object = (struct hf_object_name){0};
+}
+
+void hf_newer_state_request(struct hf_job_recovery *job, const struct hf_newer_state_search *search,
+                            const char *storage_dir, const char *cluster_id)
+{
+    char uri[HF_GC_FILES_PATH_MAX];
+
+    if (storage_dir[0] == '\0' || search->store_id[0] == '\0' ||
+        (search->has_checkpoint &&
+         !hf_is_from_backup(search->store, search->object.token, search->completed_ms)) ||
+        hf_gc_path(uri, NULL, "%.*s/%s/checkpoints_%s", (int)hf_path_size(storage_dir, 0),
+                   storage_dir, cluster_id, job->job) != HF_OK)
+        return;
+    job->objects_dir = hf_job_recovery_keep(job, HF_BYTES_OF_STRING(uri));
+    job->newer = *search;
+}
+
+struct object {
+    struct hf_object_name name;
+    uint64_t written_ms;
+};
+
+struct listing {
+    const struct hf_newer_state_search *search;
+    size_t files;
+    struct object *objects;
+    size_t count;
+    char foreign_store[HF_STORE_ID_DIGITS + 1]; /* of a submission record */
+};
+
+static enum hf_status on_file(void *arg, const struct hf_gc_entry *entry)
+{
+    struct listing *l = arg;
+    const struct hf_bytes name = HF_BYTES_OF_STRING(entry->path);
+    struct object object = {.written_ms = entry->modified_ms};
+    struct hf_store_ids own = {0};
+
+    l->files++;
+    memcpy(own.at[0], l->search->store_id, sizeof own.at[0]);
+    if (hf_submission_record_of(name, &own) == HF_FOREIGN_RECORD)
+        hf_submission_record_store(name, l->foreign_store);
+    if (!hf_object_name_parse(name, &object.name))
+        return HF_OK;
+    struct object *objects = hf_grow(l->objects, l->count, sizeof *objects);
+    if (objects == NULL)
+        return HF_NO_MEMORY;
+    objects[l->count++] = object;
+    l->objects = objects;
+    return HF_OK;
+}
+
+/* Nothing else about a job without checkpoints may require access to this storage. */
+static bool list(struct hf_check *c, const char *uri, struct listing *l)
+{
+    char path[HF_GC_FILES_PATH_MAX];
+    struct hf_gc_files *files;
+    struct hf_error why = {0};
+
+    enum hf_status status =
+        hf_files_by_uri_find_to_list(c->verifier->places, uri, &files, path, &why);
+    const bool is_accessible = status == HF_OK;
+    if (is_accessible)
+        status = files->ops->list(files, path, false, on_file, l, &why);
+    if (status == HF_OK || (is_accessible && status == HF_NOT_FOUND))
+        return true;
+    if (!l->search->has_checkpoint && (!is_accessible || status == HF_FORBIDDEN))
+        hf_check_note(c, "not checked for state in another metadata store: %s", why.text);
+    else
+        hf_check_problem(c, HF_NOT_CHECKED, uri, "was not checked for newer state: %s", why.text);
+    return false;
+}
+
+/* The IDs of different runs are not comparable, so an object of another series counts by its time. */
+static const struct object *latest_after(const struct listing *l)
+{
+    const struct hf_newer_state_search *s = l->search;
+    const struct object *latest = NULL;
+    uint64_t written_ms = s->completed_ms;
+
+    for (size_t i = 0; s->has_object && i < l->count; i++) {
+        if (hf_object_name_equal(&l->objects[i].name, &s->object))
+            written_ms = l->objects[i].written_ms;
+    }
+    for (size_t i = 0; i < l->count; i++) {
+        const struct object *o = &l->objects[i];
+        const bool is_uncommitted = o->written_ms >= s->store.made_ms &&
+                                    !hf_is_restore_step(o->name.token, s->store.revision);
+        const bool is_later = s->has_object && strcmp(o->name.series, s->object.series) == 0
+                                  ? o->name.id > s->object.id
+                                  : o->written_ms > written_ms;
+        if (!is_uncommitted && is_later &&
+            (latest == NULL || o->written_ms > latest->written_ms ||
+             (o->written_ms == latest->written_ms && o->name.id > latest->name.id)))
+            latest = o;
+    }
+    return latest;
+}
+
+/* A local directory also seems empty if its volume is not mounted here. */
+static bool is_storage_dir_absent(const char *objects_dir)
+{
+    const char *local = hf_uri_local_path(objects_dir);
+    char path[HF_GC_FILES_PATH_MAX];
+
+    hf_text_copy(path, sizeof path, hf_text_or(local, ""));
+    for (int level = 0; level < 2 && strrchr(path, '/') != NULL; level++)
+        *strrchr(path, '/') = '\0';
+    return path[0] != '\0' && access(path, F_OK) != 0;
+}
+
+/* The plugin deletes a run's objects when the run ends. */
+static void check_end(struct hf_check *c, const struct hf_job_recovery *job,
+                      const struct listing *l)
+{
+    const struct hf_newer_state_search *s = l->search;
+    bool is_gone = s->has_object && s->object_directory ==
+                                        directory_hash(job->objects_dir, strlen(job->objects_dir));
+
+    for (size_t i = 0; is_gone && i < l->count; i++)
+        is_gone = strcmp(l->objects[i].name.series, s->object.series) != 0;
+    if (!is_gone)
+        return;
+    if (is_storage_dir_absent(job->objects_dir)) {
+        hf_check_problem(
+            c, HF_NOT_CHECKED, job->objects_dir,
+            "was not checked for newer state: it is not mounted here, or it was deleted");
+        return;
+    }
+    hf_check_problem(c, HF_NOT_RESTORABLE, "",
+                     FROM_BACKUP "its checkpoint objects are gone, as after a job's end", job->job,
+                     job->checkpoint_id);
+    hf_check_note(c,
+                  "if it has ended, run `holdfast jobs delete` while its JobManagers are stopped, "
+                  "and do not start its application again");
+    hf_check_note(c, "to resume it from that checkpoint, " ALLOW_OLDER);
+}
+
+static void check_backup(struct hf_check *c, const struct hf_job_recovery *job,
+                         const struct listing *l)
+{
+    const struct object *later = latest_after(l);
+
+    if (later == NULL) {
+        check_end(c, job, l);
+        return;
+    }
+    hf_check_problem(c, HF_NOT_RESTORABLE, "",
+                     FROM_BACKUP "it has since written checkpoint %" PRIu64, job->job,
+                     job->checkpoint_id, later->name.id);
+    hf_check_note(c, "to keep that state, " RESUBMIT);
+    hf_check_note(c, "to repeat the later output instead, " ALLOW_OLDER);
+}
+
+static void check_other_store(struct hf_check *c, const struct hf_job_recovery *job)
+{
+    struct listing records = {.search = &job->newer};
+    char uri[HF_GC_FILES_PATH_MAX];
+
+    if (job->blob_dir != NULL &&
+        hf_gc_path(uri, NULL, "%s/job_%s", job->blob_dir, job->job) == HF_OK &&
+        list(c, uri, &records) && records.foreign_store[0] != '\0') {
+        hf_check_problem(c, HF_NOT_RESTORABLE, "",
+                         "job %s would start without its latest state, although another metadata "
+                         "store has checkpoints of it",
+                         job->job);
+        hf_check_note(c, "if the store %s is lost, " RESUBMIT, records.foreign_store);
+        hf_check_note(c,
+                      "to start without that state, delete the files " HF_SUBMISSION_RECORD_PREFIX
+                      "%s-* in %.300s",
+                      records.foreign_store, uri);
+    }
+    hf_free(records.objects);
+}
+
+void hf_check_newer_state(struct hf_check *c, const struct hf_job_recovery *job)
+{
+    struct listing l = {.search = &job->newer};
+
+    if (job->objects_dir != NULL && list(c, job->objects_dir, &l)) {
+        if (job->newer.has_checkpoint)
+            check_backup(c, job, &l);
+        else if (l.files > 0)
+            check_other_store(c, job);
+    }
+    hf_free(l.objects);
+}

@@ -1,0 +1,34 @@
+/* maintenance/verify/newer_state.h: finds state of a job that is in high-availability.storageDir but
+ * not in the metadata store, as after the restore of a backup, or signs that the job has ended since. The plugin does not start such a job
+ * (OutdatedBackup.java, MissingJobCheck.java). While a JobManager leads, its own check decides. */
+#ifndef HF_MAINTENANCE_VERIFY_NEWER_STATE_H
+#define HF_MAINTENANCE_VERIFY_NEWER_STATE_H
+
+#include "gc/formats/submission_record.h"
+#include "gc/store_age.h"
+#include "gc/sweep/storage_dir.h"
+
+/* Has no pointers, so it can be copied to another process. */
+struct hf_newer_state_search {
+    /* "": there is no search. */
+    char store_id[HF_STORE_ID_DIGITS + 1];
+    struct hf_store_age store;
+    /* Of the job's newest checkpoint in the store. */
+    bool has_checkpoint;
+    uint64_t completed_ms;
+    bool has_object;
+    struct hf_object_name object;
+    uint64_t object_directory; /* the hash of its path */
+};
+
+/* Sets the members that describe the newest checkpoint. `object` is a URI, or "". */
+void hf_newer_state_set_checkpoint(struct hf_newer_state_search *search, const char *object,
+                                   uint64_t completed_ms);
+
+struct hf_job_recovery;
+/* Makes hf_verify_job search the storage, unless the job has checkpointed since the last restore. For
+ * a job without a checkpoint, call it only if the store has no discard or quarantined run of it. */
+void hf_newer_state_request(struct hf_job_recovery *job, const struct hf_newer_state_search *search,
+                            const char *storage_dir, const char *cluster_id);
+
+#endif
