@@ -1,13 +1,11 @@
 package io.holdfast.flink;
 
 import org.apache.flink.configuration.ConfigOptions;
+import org.apache.flink.configuration.HighAvailabilityOptions;
 import org.apache.flink.core.fs.Path;
-import org.apache.flink.runtime.highavailability.HighAvailabilityServicesUtils;
 import org.apache.flink.shaded.jackson2.com.fasterxml.jackson.databind.JsonNode;
 
 import java.io.IOException;
-import java.net.URI;
-import java.util.Objects;
 
 /**
  * The result stores of Flink's own HA. Flink does not record their location in the HA metadata, so an import can miss that a job has
@@ -41,8 +39,8 @@ final class FlinkResults {
         if (directory.isBlank()) {
             return null;
         }
-        /* The plugin stores nothing there, so a location on another storage may be out of use. */
-        String waiver = isImported || isBesideStorageDir(cluster, directory) ? "remove that option" : null;
+        /* The plugin stores nothing there, so any other location may be out of use. */
+        String waiver = isImported || isInStorageDir(cluster, directory) ? "remove that option" : null;
         return StorageCheck.run(key, kind + " " + id + " has ended", waiver, () -> {
             Path file = new Path(directory, id + "_DIRTY.json");
             return !StateFiles.exists(file) ? null : kind + " " + id + " has ended on Flink's own HA, and would run again. "
@@ -50,11 +48,9 @@ final class FlinkResults {
         });
     }
 
-    private static boolean isBesideStorageDir(Cluster cluster, String directory) {
+    private static boolean isInStorageDir(Cluster cluster, String directory) {
         try {
-            URI own = HighAvailabilityServicesUtils.getClusterHighAvailableStoragePath(cluster.configuration).toUri();
-            URI other = new Path(directory).toUri();
-            return Objects.equals(own.getScheme(), other.getScheme()) && Objects.equals(own.getAuthority(), other.getAuthority());
+            return (new Path(directory) + "/").startsWith(new Path(cluster.configuration.get(HighAvailabilityOptions.HA_STORAGE_PATH)) + "/");
         } catch (IllegalArgumentException e) {
             return false;
         }

@@ -49,8 +49,22 @@ final class OutdatedBackup {
         }
         String remedy = later != null
                 ? "To keep that state, " + MissingJobCheck.remedy(job.cluster, id) + ". To repeat the later output instead"
-                : "If it has ended: " + FlinkResults.remedy(job.cluster, "job", id) + ". To resume it from that checkpoint";
+                : FlinkResults.remedy(job.cluster, "job", id) + ". To resume it from that checkpoint instead";
         return "job " + id + " would resume from " + state + ". " + remedy + ", set " + HoldfastOptions.ALLOW_OLDER.key() + ": true";
+    }
+
+    /** Whether an entry of the daemon's list of graphs may be older than a restore. A quarantine renews its revision. */
+    static boolean mayHaveGraph(Leadership fence, JsonNode listed) {
+        return listed.hasNonNull("quarantined") || (fence != null && fence.fence - listed.path("revision").asLong() >= TOKEN_STEP);
+    }
+
+    /** Null: none is. Flink deletes the JARs of a job that ends, and a JobManager exits with all its jobs if one of them lacks a JAR. */
+    static String whyJarIsMissing(Cluster cluster, String job, Object graph) throws IOException {
+        return StorageCheck.ofStorageDir(cluster, "job " + job + " has its JARs", () -> {
+            String jar = cluster.submissions.missingJar(job, RunFacts.jars(graph));
+            return jar == null ? null : "job " + job + " lacks a JAR, as after its end. " + FlinkResults.remedy(cluster, "job", job)
+                    + ". To resume it instead, restore " + jar;
+        });
     }
 
     private static boolean hasSeries(List<FileStatus> files, String series) {
@@ -73,6 +87,9 @@ final class OutdatedBackup {
             long ms = each.getModificationTime();
             if (name == null || (ms >= job.cluster.storeMadeMs && job.fence.fence - name.token < TOKEN_STEP)) {
                 continue; /* this store has not committed it */
+            }
+            if (name.token == 0 && name.id <= entry.path("id").asLong()) {
+                continue; /* an import has copied a listed checkpoint */
             }
             boolean isLater = object != null && name.series.equals(object.series) ? name.id > object.id : ms > writtenMs;
             if (isLater && (latest == null || ms > latestMs || (ms == latestMs && name.id > latest.id))) {

@@ -19,6 +19,7 @@ import java.security.MessageDigest;
 import java.security.NoSuchAlgorithmException;
 import java.time.Duration;
 import java.util.Collection;
+import java.util.HashMap;
 import java.util.HashSet;
 import java.util.LinkedHashMap;
 import java.util.List;
@@ -58,6 +59,7 @@ public final class PayloadStore<T extends Serializable> implements StateHandleSt
     private final Map<String, SoftReference<T>> read = new ConcurrentHashMap<>();
     private volatile Leadership fence;
     private ScheduledExecutorService timer;
+    private Readers retries;
 
     public PayloadStore(Cluster cluster, String kind) {
         this(cluster, kind, plan -> "");
@@ -209,8 +211,12 @@ public final class PayloadStore<T extends Serializable> implements StateHandleSt
         Failsafe failsafe = cluster.failsafe();
         JsonNode listed = list();
         Reading<T> reading = new Reading<>(listed.size());
+        Set<String> old = new HashSet<>();
         for (JsonNode each : listed) {
             String name = each.path("id").asText();
+            if (OutdatedBackup.mayHaveGraph(cluster.leadership(), each)) {
+                old.add(name);
+            }
             if (failsafe != null) {
                 failsafe.graphStored(name, each);
             }
@@ -225,7 +231,7 @@ public final class PayloadStore<T extends Serializable> implements StateHandleSt
         /* Behind all plans, which are awaited without a limit: storage that hangs may keep every reader. */
         if (!kind.equals(APPLICATIONS)) {
             reading.plans.keySet().forEach(
-                    name -> reading.looks.put(name, reading.readers.read(() -> cluster.recovery.whyNotRecoverable(name))));
+                    name -> reading.looks.put(name, reading.readers.read(() -> whyNotRecoverable(name, old.contains(name)))));
         }
         return reading;
     }
@@ -237,6 +243,15 @@ public final class PayloadStore<T extends Serializable> implements StateHandleSt
             throw cluster.isApplication() ? new IOException("Holdfast: " + why) : new Unreadable(why, null);
         }
         return new Handle(name, null).retrieveState();
+    }
+
+    /** Null: it can be recovered. Only a cluster that can run without the job checks its JARs. */
+    private String whyNotRecoverable(String name, boolean mayLackJars) throws IOException, ClassNotFoundException {
+        String why = cluster.recovery.whyNotRecoverable(name);
+        if (why != null || !mayLackJars || cluster.isApplication() || cluster.operator.usesMarker) {
+            return why;
+        }
+        return OutdatedBackup.whyJarIsMissing(cluster, name, new Handle(name, null).retrieveState());
     }
 
     /** A standby that was granted the leadership begins at once, while Flink starts its dispatcher. */
@@ -349,31 +364,36 @@ public final class PayloadStore<T extends Serializable> implements StateHandleSt
     public synchronized void watchSetAside(Consumer<JobID> recoverable) {
         timer = Executors.newSingleThreadScheduledExecutor(Cluster.threads("holdfast-set-aside"));
         long seconds = LOOK_PERIOD.toSeconds();
-        timer.scheduleWithFixedDelay(() -> lookAgain(recoverable), seconds, seconds, TimeUnit.SECONDS);
+        Readers readers = new Readers(Readers.MOST);
+        retries = readers;
+        Map<String, Future<?>> pending = new HashMap<>();
+        /* A storage that does not respond for one job must not delay the others. */
+        timer.scheduleWithFixedDelay(() -> {
+            pending.values().removeIf(Future::isDone);
+            setAside.forEach((name, owner) -> pending.computeIfAbsent(
+                    name, absent -> readers.read(Executors.callable(() -> retry(name, owner, recoverable)))));
+        }, seconds, seconds, TimeUnit.SECONDS);
     }
 
-    private void lookAgain(Consumer<JobID> recoverable) {
-        for (Map.Entry<String, String> each : setAside.entrySet()) {
-            String name = each.getKey();
-            try {
-                String why = cluster.recovery.whyNotRecoverable(name);
-                if (why != null) {
-                    /* A check that had failed can now have an answer, which requires an action. */
-                    if (Recovery.isRefusal(why) && !Recovery.isRefusal(info(path(name)).path("quarantined").asText(why))) {
-                        quarantine(name, why);
-                    }
-                    continue;
+    private void retry(String name, String owner, Consumer<JobID> recoverable) {
+        try {
+            String why = whyNotRecoverable(name, true);
+            if (why != null) {
+                /* A check that had failed can now have an answer, which requires an action. */
+                if (Recovery.isRefusal(why) && !Recovery.isRefusal(info(path(name)).path("quarantined").asText(why))) {
+                    quarantine(name, why);
                 }
-                if (isApplicationStored(each.getValue())) {
-                    LOG.warn("Holdfast: {} {} can be read again. It is recovered together with its application {} when the JobManager "
-                            + "restarts", kind, name, each.getValue());
-                } else if (endQuarantine(name)) {
-                    recoverable.accept(JobID.fromHexString(name));
-                }
-                setAside.remove(name);
-            } catch (Exception e) {
-                LOG.warn("Holdfast: {} {} is still quarantined: {}", kind, name, e.toString());
+                return;
             }
+            if (isApplicationStored(owner)) {
+                LOG.warn("Holdfast: {} {} can be read again. It is recovered together with its application {} when the JobManager "
+                        + "restarts", kind, name, owner);
+            } else if (endQuarantine(name)) {
+                recoverable.accept(JobID.fromHexString(name));
+            }
+            setAside.remove(name);
+        } catch (Exception e) {
+            LOG.warn("Holdfast: {} {} is still quarantined: {}", kind, name, e.toString());
         }
     }
 
@@ -385,6 +405,7 @@ public final class PayloadStore<T extends Serializable> implements StateHandleSt
     public synchronized void close() {
         if (timer != null) {
             timer.shutdownNow();
+            retries.close();
             timer = null;
         }
     }

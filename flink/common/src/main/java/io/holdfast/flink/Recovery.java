@@ -407,7 +407,7 @@ public final class Recovery {
             try {
                 why = Readers.outcome(each.getValue(), Math.max(0, deadline - System.nanoTime()));
             } catch (TimeoutException e) {
-                why = "the checkpoint storage did not respond within " + seconds + " s";
+                why = "the checkpoint storage or high-availability.storageDir did not respond within " + seconds + " s";
             }
             if (why != null) {
                 reasons.put(each.getKey(), why);

@@ -14,6 +14,7 @@ import java.io.IOException;
 import java.lang.reflect.Field;
 import java.lang.reflect.Method;
 import java.util.Base64;
+import java.util.List;
 
 /**
  * Builds the header Holdfast-Run, from which the daemon completes its record of a job's run. Older daemons ignore it. No failure in
@@ -68,6 +69,16 @@ final class RunFacts {
         } catch (ReflectiveOperationException | RuntimeException | LinkageError e) {
             LOG.debug("Holdfast: the job graph does not show its restore path", e);
             return null;
+        }
+    }
+
+    /** The blob keys of the uploaded JARs. Empty if the graph does not show them. */
+    static List<?> jars(Object graph) {
+        try {
+            return (List<?>) call(graph, "getUserJarBlobKeys");
+        } catch (ReflectiveOperationException | RuntimeException | LinkageError e) {
+            LOG.debug("Holdfast: the job graph does not show its JARs", e);
+            return List.of();
         }
     }
 

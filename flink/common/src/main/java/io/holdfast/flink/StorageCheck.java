@@ -7,14 +7,10 @@ import org.slf4j.LoggerFactory;
 
 import java.io.IOException;
 import java.io.InterruptedIOException;
-import java.util.Collections;
-import java.util.IdentityHashMap;
-import java.util.Set;
-import java.util.regex.Pattern;
 
 /**
- * Runs a check that reads the storage before a job starts. Flink does not require the access that these checks need, so a job must
- * start if it is denied. After any other failure the answer is unknown, and the job waits.
+ * Runs a check that reads the storage before a job starts. After a failure the answer is unknown, and the job waits. That includes a
+ * denial, because Flink's own writes to a bucket need the permission to list it.
  */
 final class StorageCheck {
     /** The beginning of the reason for a failure. base/quarantine_reason.h interprets it. */
@@ -22,12 +18,6 @@ final class StorageCheck {
 
     private static final Logger LOG = LoggerFactory.getLogger(StorageCheck.class);
     private static final long[] PAUSES_MS = {200, 800};
-    /** The classes of Hadoop and the vendors are in other class loaders, and some report a denial only in their message. */
-    private static final Pattern DENIAL = Pattern.compile("AccessDenied|AccessControlException|Permission denied|[Ss]tatus [Cc]ode:? 403"
-            + "|403 Forbidden|AuthorizationPermissionMismatch|not authorized to perform this operation");
-    /** These come with the status of a denial, but end without a change of permissions. */
-    private static final Pattern CREDENTIALS = Pattern.compile("RequestTimeTooSkewed|ExpiredToken|TokenExpired|InvalidAccessKeyId"
-            + "|SignatureDoesNotMatch|NoAuthWithAWS|NoAwsCredentials|Unable to load AWS credentials|cannot authenticate|GSS initiate");
 
     /** Returns why the job must not start, or null. */
     interface Search {
@@ -49,7 +39,7 @@ final class StorageCheck {
                 return search.run();
             } catch (IOException | RuntimeException e) {
                 boolean isLast = attempt == PAUSES_MS.length;
-                if (isDenial(e) || (isLast && waiver == null)) {
+                if (e instanceof UnsupportedFileSystemSchemeException || (isLast && waiver == null)) {
                     LOG.warn("Holdfast: {} was not checked, so it is unknown whether {}: {}", option, question, e.toString());
                     return null;
                 }
@@ -60,18 +50,6 @@ final class StorageCheck {
                 pause(PAUSES_MS[attempt]);
             }
         }
-    }
-
-    static boolean isDenial(Throwable failure) {
-        Set<Throwable> seen = Collections.newSetFromMap(new IdentityHashMap<>());
-        boolean isDenial = false;
-        for (Throwable each = failure; each != null && seen.add(each); each = each.getCause()) {
-            if (CREDENTIALS.matcher(each.toString()).find()) {
-                return false;
-            }
-            isDenial |= each instanceof UnsupportedFileSystemSchemeException || DENIAL.matcher(each.toString()).find();
-        }
-        return isDenial;
     }
 
     private static void pause(long ms) throws InterruptedIOException {

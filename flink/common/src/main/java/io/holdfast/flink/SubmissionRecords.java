@@ -114,6 +114,17 @@ final class SubmissionRecords {
         return StateFiles.list(blobs("/job_" + job)).stream().anyMatch(each -> each.getPath().getName().startsWith(PREFIX + storeId + "-"));
     }
 
+    /** The path of the first of these blobs that the job's directory lacks, or null. */
+    String missingJar(String job, List<?> keys) throws IOException {
+        for (Object key : keys) {
+            Path jar = blobs("/job_" + job + "/blob_" + key);
+            if (!StateFiles.exists(jar)) {
+                return jar.toString();
+            }
+        }
+        return null;
+    }
+
     static boolean anyHasRestorePath(List<Path> records, String restorePath) throws IOException {
         for (Path record : records) {
             try (InputStream in = record.getFileSystem().open(record)) {

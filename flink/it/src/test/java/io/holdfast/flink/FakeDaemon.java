@@ -227,7 +227,7 @@ final class FakeDaemon implements AutoCloseable {
     }
 
     synchronized void raiseTokens(long step) {
-        fence += step;
+        fence = Math.max(fence, revision) + step; /* the real tokens are revisions */
     }
 
     synchronized void setObject(String job, long id, String object) {

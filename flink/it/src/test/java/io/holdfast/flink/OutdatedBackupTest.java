@@ -5,6 +5,8 @@ import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import org.apache.flink.api.common.JobID;
+import org.apache.flink.runtime.blob.PermanentBlobKey;
 import org.apache.flink.runtime.jobgraph.JobGraph;
 import org.junit.jupiter.api.BeforeEach;
 import org.junit.jupiter.api.Test;
@@ -15,6 +17,7 @@ import java.nio.file.Files;
 import java.nio.file.Path;
 import java.nio.file.attribute.FileTime;
 import java.util.List;
+import java.util.Set;
 
 /** The daemon lists checkpoint 1, which has completed at 2001 ms. */
 @Timeout(60)
@@ -84,6 +87,27 @@ class OutdatedBackupTest extends Leading {
     void a_new_storage_dir_does_not_show_the_end_of_a_job() throws Exception {
         newStore(3000, STEP, "high-availability.storageDir", folder.resolve("other").toUri().toString());
         assertEquals(List.of(NAME), recoverable());
+    }
+
+    @Test
+    void the_copy_that_an_import_has_made_is_no_newer_checkpoint() throws Exception {
+        Path copy = Files.createFile(object(JOB, 1).resolveSibling("checkpoint-1-" + "f".repeat(12) + "-0-12345678"));
+        Files.setLastModifiedTime(copy, FileTime.fromMillis(System.currentTimeMillis() + 5000));
+        newStore(3000, STEP);
+        assertEquals(List.of(NAME), recoverable());
+    }
+
+    @Test
+    void an_ended_job_without_its_jar_does_not_stop_the_other_jobs() throws Exception {
+        JobGraph ended = new JobGraph(new JobID(3, 4), "ended");
+        ended.addUserJarBlobKey(new PermanentBlobKey());
+        String id = ended.getJobID().toHexString();
+        new PayloadStore<JobGraph>(cluster, "graphs").addAndLock(id, ended);
+        newStore(3000, STEP);
+        assertEquals(List.of(NAME), recoverable());
+        assertEquals(List.of(NAME), recoverable());
+        Files.createFile(Files.createDirectories(storageDir.resolve("test/blob/job_" + id)).resolve("blob_" + ended.getUserJarBlobKeys().get(0)));
+        assertEquals(Set.of(NAME, id), Set.copyOf(recoverable()));
     }
 
     @Test

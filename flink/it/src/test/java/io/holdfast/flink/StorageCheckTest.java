@@ -1,11 +1,11 @@
 package io.holdfast.flink;
 
 import static org.junit.jupiter.api.Assertions.assertEquals;
-import static org.junit.jupiter.api.Assertions.assertFalse;
 import static org.junit.jupiter.api.Assertions.assertNull;
 import static org.junit.jupiter.api.Assertions.assertThrows;
 import static org.junit.jupiter.api.Assertions.assertTrue;
 
+import org.apache.flink.api.common.JobID;
 import org.apache.flink.configuration.Configuration;
 import org.apache.flink.configuration.HighAvailabilityOptions;
 import org.apache.flink.runtime.jobgraph.JobGraph;
@@ -22,6 +22,7 @@ import java.nio.file.Path;
 import java.time.Duration;
 import java.util.List;
 import java.util.concurrent.CountDownLatch;
+import java.util.concurrent.atomic.AtomicBoolean;
 import java.util.concurrent.atomic.AtomicInteger;
 
 /** The storage fails during the checks before a job's start. */
@@ -138,10 +139,36 @@ class StorageCheckTest extends Leading {
     }
 
     @Test
-    void a_job_starts_without_the_permission_to_list() throws Exception {
-        restoreBackup(false);
+    void a_denied_listing_does_not_skip_the_check() throws Exception {
+        restoreBackup(true);
         fail("list", Integer.MAX_VALUE, new AccessDeniedException("test"));
-        assertEquals(List.of(NAME), recoverable());
+        assertEquals(List.of(), recoverable());
+    }
+
+    @Test
+    void a_silent_listing_does_not_delay_the_retries_of_other_jobs() throws Exception {
+        List<JobID> jobs = List.of(new JobID(0, 1), new JobID(0, 2), new JobID(0, 3));
+        PayloadStore<JobGraph> graphs = new PayloadStore<>(cluster, "graphs");
+        for (JobID job : jobs) {
+            graphs.addAndLock(job.toHexString(), new JobGraph(job, "job"));
+        }
+        leadAgain();
+        graphs = new PayloadStore<>(cluster, "graphs");
+        outage("list");
+        assertEquals(List.of(), List.copyOf(graphs.getAllHandles()));
+        CountDownLatch recovered = new CountDownLatch(jobs.size() - 1);
+        AtomicBoolean isFirst = new AtomicBoolean(true);
+        FaultyStorage.HOOKS.put(storageDir.toString(), (operation, file) -> {
+            if (isFirst.getAndSet(false)) {
+                new CountDownLatch(1).await();
+            }
+        });
+        graphs.watchSetAside(job -> recovered.countDown());
+        try {
+            Await.until("the other jobs are recovered", () -> recovered.getCount() == 0);
+        } finally {
+            graphs.close();
+        }
     }
 
     @Test
@@ -179,7 +206,7 @@ class StorageCheckTest extends Leading {
     }
 
     @Test
-    void a_job_waits_for_a_result_store_on_the_storage_of_the_cluster() throws Exception {
+    void a_job_waits_for_a_result_store_in_the_storage_dir() throws Exception {
         submit();
         leadAgain(RESULTS, faulty(storageDir.resolve("results")));
         outage("exists");
@@ -189,7 +216,7 @@ class StorageCheckTest extends Leading {
     }
 
     @Test
-    void only_an_imported_job_waits_for_a_result_store_on_another_storage() throws Exception {
+    void only_an_imported_job_waits_for_a_result_store_elsewhere() throws Exception {
         submit();
         leadAgain(RESULTS, faulty(storageDir.resolve("results")), HighAvailabilityOptions.HA_STORAGE_PATH.key(), "file:" + storageDir);
         outage("exists");
@@ -199,21 +226,5 @@ class StorageCheckTest extends Leading {
         Path imported = Files.move(object, object.resolveSibling("checkpoint-1-" + "0".repeat(12) + "-0-12345678"));
         daemon.setObject(NAME, 1, imported.toUri().toString());
         assertEquals(List.of(), recoverable());
-    }
-
-    @Test
-    void a_denial_is_told_from_a_temporary_error() {
-        for (String denial : List.of(
-                "com.amazonaws.services.s3.model.AmazonS3Exception: Access Denied (Service: Amazon S3; Status Code: 403)",
-                "org.apache.hadoop.security.AccessControlException: Permission denied: user=flink, access=READ_EXECUTE",
-                "com.aliyun.oss.OSSException: [ErrorCode]: AccessDenied", "GoogleJsonResponseException: 403 Forbidden")) {
-            assertTrue(StorageCheck.isDenial(new RuntimeException(new IOException(denial))), denial);
-        }
-        for (String temporary : List.of(
-                "AmazonS3Exception: Please reduce your request rate (Status Code: 503; Error Code: SlowDown)",
-                "java.nio.file.AccessDeniedException: (Status Code: 403; Error Code: RequestTimeTooSkewed)",
-                "AccessControlException: Client cannot authenticate via:[TOKEN, KERBEROS]", "Input/output error")) {
-            assertFalse(StorageCheck.isDenial(new RuntimeException(new IOException(temporary))), temporary);
-        }
     }
 }
