@@ -330,9 +330,10 @@ static void warn_of_leftovers(const struct hf_gc_cli_plan *p)
     if (count[HF_GC_HA_LACKING] > 0)
         hf_cli_warn(
             "%" PRIu64
-            " file(s) are kept because that store may have had a later run of their jobs "
+            " file(s) are kept because that store may have had a later run or checkpoint of their "
+            "jobs "
             "(HA_LACKING). Start those "
-            "jobs, and repeat the command. To give them up, add "
+            "jobs from their latest checkpoints, and repeat the command. To give them up, add "
             "--ended-cluster ID for a cluster that has ended. If no other HA service uses the "
             "directory, --sole gives up all of them, at the latest 30 days after a restore",
             count[HF_GC_HA_LACKING]);

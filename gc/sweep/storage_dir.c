@@ -61,6 +61,9 @@ struct hf_storage_dir {
      * a store that was read is known to have had the job. */
     struct hf_newest_times ended_records;
     struct hf_newest_times known_runs;
+    /* With settings.ended_store: the times of a job's newest referenced checkpoint object, and of its newest other one. */
+    struct hf_newest_times listed_state;
+    struct hf_newest_times unlisted_state;
     /* The restore paths that such a store has had for a job; see restore_key. */
     struct hf_gc_refs known_paths;
     /* Metadata of an unknown cluster was not understood: it may name any file. */
@@ -141,6 +144,8 @@ void hf_storage_dir_free(struct hf_storage_dir *dir)
     hf_gc_refs_release(&dir->with_unread_fallback);
     hf_newest_times_release(&dir->ended_records);
     hf_newest_times_release(&dir->known_runs);
+    hf_newest_times_release(&dir->listed_state);
+    hf_newest_times_release(&dir->unlisted_state);
     hf_gc_refs_release(&dir->known_paths);
     hf_free(dir);
 }
@@ -592,10 +597,26 @@ static uint64_t stray_object_ms(const struct hf_storage_dir *dir, const struct p
                                   : job_time(&dir->stray_objects, jar->cluster, jar->id);
 }
 
+/* A running job writes objects after its HA metadata was read. An import only copies them. */
+static enum hf_status note_state(struct hf_storage_dir *dir, const struct place *place, uint64_t ms)
+{
+    char id[HF_GC_FILES_PATH_MAX];
+
+    if (dir->settings.ended_store == NULL || place->form != FORM_OBJECT)
+        return HF_OK;
+    if (is_named(dir, place))
+        return job_time_raise(&dir->listed_state, plain_id(place, id), place->objects, ms);
+    return ms < dir->settings.now_ms && !place->is_imported
+               ? job_time_raise(&dir->unlisted_state, plain_id(place, id), place->objects, ms)
+               : HF_OK;
+}
+
 enum hf_status hf_storage_dir_show_time(struct hf_storage_dir *dir, const struct hf_gc_file *file)
 {
     const struct place place = place_parse(file);
 
+    if (note_state(dir, &place, file->modified_ms) != HF_OK)
+        return HF_NO_MEMORY;
     if (place.is_imported)
         return HF_OK;
     if (!is_named(dir, &place))
@@ -859,6 +880,17 @@ static bool is_kept_for_gap(const struct hf_storage_dir *dir, const struct place
            !(s->sole && s->now_ms >= start_ms + HF_STORAGE_DIR_SOLE_GAP_MS);
 }
 
+/* The plugin needs the other store's record and these objects to refuse the job's older state. */
+static bool lacks_newest_state(const struct hf_storage_dir *dir, const struct place *place,
+                               struct hf_bytes job)
+{
+    char id[HF_GC_FILES_PATH_MAX];
+    const struct hf_bytes cluster = plain_id(place, id);
+
+    return hf_gc_refs_has(&dir->jobs, job) && job_time(&dir->unlisted_state, cluster, job) >
+                                                  job_time(&dir->listed_state, cluster, job);
+}
+
 /* Whether the ended store has started the file's job after a store that was read last had it, as after a backup. The job's HA
  * files may then be all that keeps its snapshots. Without a daemon, there are no times, and a source must list the job. */
 static bool is_of_lacking_job(const struct hf_storage_dir *dir, const struct place *place)
@@ -869,6 +901,9 @@ static bool is_of_lacking_job(const struct hf_storage_dir *dir, const struct pla
         place->is_of_application || HF_MUTANT(ended_store_ignores_lacking_jobs))
         return false;
     const struct hf_bytes id = {job.data + job.size - HF_GC_JOB_SIZE, HF_GC_JOB_SIZE};
+    if (job_time(&dir->ended_records, place->cluster, id) != 0 &&
+        job_time(&dir->known_runs, place->cluster, id) != 0 && lacks_newest_state(dir, place, id))
+        return true;
     return job_time(&dir->ended_records, place->cluster, id) >
                job_time(&dir->known_runs, place->cluster, id) &&
            (dir->settings.stores.at[0][0] != '\0' || !hf_gc_refs_has(&dir->jobs, id));
