@@ -104,7 +104,7 @@ enum hf_status hf_daemon_search(struct hf_job_search *search, const struct hf_da
             status = visit_cluster(search->inventory, own, each, err);
     }
     if (status == HF_OK)
-        hf_job_search_records(search);
+        hf_job_search_records(search, api);
     return status;
 }
 

@@ -4,6 +4,7 @@
 #include "base/memory.h"
 #include "base/text.h"
 #include "gc/newest.h"
+#include "gc/store_age.h"
 #include "maintenance/inventory/answer.h"
 #include "maintenance/inventory/copies.h"
 #include "maintenance/inventory/programs.h"
@@ -361,7 +362,43 @@ json_t *hf_job_search_select(struct hf_job_search *s, const json_t *jobs)
     return clusters;
 }
 
-void hf_job_search_records(struct hf_job_search *s)
+/* Whether the job began before its metadata store was restored, so that the store may lack its checkpoints. */
+static bool precedes_store(const struct hf_job_search *s, const struct hf_daemon_api *api,
+                           const struct hf_inventory_job *job)
+{
+    json_auto_t *daemon = NULL;
+    const json_t *run = NULL;
+    struct hf_error ignored;
+
+    if (api->get(api->arg, "/v1/status", &daemon, &ignored) != HF_OK)
+        return true;
+    while ((run = hf_run_record_of(&s->inventory->runs, job->cluster, job->history.job, run)) !=
+           NULL) {
+        if (hf_json_int(run, "started_at") < hf_json_int(daemon, "store_made_ms"))
+            return hf_is_restore_step(0, (uint64_t)hf_json_int(daemon, "revision"));
+    }
+    return false;
+}
+
+/* Writes the job's directory below the default of its cluster, or "". */
+static void default_directory(const struct hf_daemon_api *api, const json_t *record,
+                              char out[HF_GC_FILES_PATH_MAX])
+{
+    const json_t *former = json_object_get(record, "former_checkpoint_dirs");
+    char path[HF_DAEMON_PATH_MAX];
+    json_auto_t *cluster = NULL;
+    struct hf_error ignored;
+
+    if (hf_daemon_cluster_path(record, path))
+        (void)!api->get(api->arg, path, &cluster, &ignored);
+    const char *base = hf_json_text(cluster, "checkpoint_dir");
+    for (size_t i = json_array_size(former); base[0] == '\0' && i-- > 0;)
+        base = hf_json_text(json_array_get(former, i), "uri");
+    if (base[0] == '\0' || hf_gc_path_in(out, NULL, base, hf_json_text(record, "job_id")) != HF_OK)
+        out[0] = '\0';
+}
+
+void hf_job_search_records(struct hf_job_search *s, const struct hf_daemon_api *api)
 {
     const json_t *record;
     size_t i;
@@ -377,8 +414,20 @@ void hf_job_search_records(struct hf_job_search *s)
                      : runs                          ? status
                                                      : "state unknown",
             .cluster = hf_run_record_cluster(record, cluster)};
-        if (hf_run_record_of(&s->inventory->runs, cluster, job.history.job, NULL) == record)
-            s->inventory->visit(s->inventory, &job);
+        char directory[HF_GC_FILES_PATH_MAX];
+        if (hf_run_record_of(&s->inventory->runs, cluster, job.history.job, NULL) != record)
+            continue;
+        if (!runs && !hf_run_record_has_ended(record) &&
+            strcmp(hf_json_text(record, "ha"), "holdfast") == 0 &&
+            match_of_entry(s, record, "job_id") != HF_MATCH_NONE && !is_known(s, &job, "") &&
+            precedes_store(s, api, &job)) {
+            default_directory(api, record, directory);
+            job.history.directory = directory;
+            job.history.assumption =
+                "the restored backup does not show the job's directory. If it is not in the "
+                "cluster's execution.checkpointing.dir, specify it with --folder";
+        }
+        s->inventory->visit(s->inventory, &job);
     }
 }
 

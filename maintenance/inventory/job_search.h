@@ -46,7 +46,7 @@ void hf_job_search_add(struct hf_job_search *search, struct hf_inventory_job *jo
  * object with, for each cluster, {namespace, cluster, ha, jobs}. `jobs` is for hf_inventory.jobs. */
 json_t *hf_job_search_select(struct hf_job_search *search, const json_t *jobs);
 /* Visits the matching runs that only inventory->runs has. */
-void hf_job_search_records(struct hf_job_search *search);
+void hf_job_search_records(struct hf_job_search *search, const struct hf_daemon_api *api);
 
 /* Visits the matching jobs in the roots and mirrors of inventory->index that no other source has. */
 void hf_job_search_storage(struct hf_job_search *search);
