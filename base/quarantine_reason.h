@@ -25,6 +25,12 @@ static inline bool hf_quarantine_is_for_failed_check(const char *graph_reason)
     return strncmp(graph_reason, storage, sizeof storage - 1) == 0;
 }
 
+/* Such a reason has its remedy after the first sentence, and `holdfast recover` cannot remove its cause. */
+static inline bool hf_quarantine_is_for_start_check(const char *reason)
+{
+    return hf_quarantine_is_refusal(reason) || hf_quarantine_is_for_failed_check(reason);
+}
+
 /* The plugin also quarantines an intact job graph while it cannot read the job's checkpoint. */
 static inline bool hf_quarantine_is_for_checkpoint(const char *graph_reason)
 {

@@ -82,6 +82,8 @@ enum hf_status hf_export_make(struct hf_cli *cli, struct hf_ha_place *place, con
 
     enum hf_status status = hf_ha_check_flink(cli, err);
     if (status == HF_OK)
+        status = hf_ha_place_check_current(cli, place, err);
+    if (status == HF_OK)
         status = hf_export_begin(x, path, &source->places, cli->opt.dry_run, err);
     if (status == HF_OK)
         status = state_take(cli, place, x, &head, err);

@@ -274,6 +274,48 @@ static enum hf_status verify_stored_jobs(struct hf_cli *cli, const char *path,
     return HF_OK;
 }
 
+static enum hf_status check_current(struct hf_cli *cli, struct hf_ha_place *place, const char *id,
+                                    struct hf_error *err)
+{
+    struct hf_job_recovery job = {0};
+    struct hf_verification v;
+
+    enum hf_status status =
+        hf_daemon_job_recovery(hf_cli_daemon_api(cli), place->path, id, &job, err);
+    if (status == HF_OK) {
+        struct hf_verifier *verifier = hf_verifier_new(&place->sources->orphans.places);
+        hf_verify_newer_state(verifier, &job, &v);
+        if (v.verdict != HF_RESTORABLE)
+            status = hf_error_set(err, v.reason.status,
+                                  "%.340s. Nothing was exported; `holdfast checkpoints verify` "
+                                  "shows each such job and its remedy",
+                                  v.reason.text);
+        hf_verification_release(&v);
+        hf_verifier_free(verifier);
+    }
+    hf_job_recovery_release(&job);
+    return status;
+}
+
+enum hf_status hf_ha_place_check_current(struct hf_cli *cli, struct hf_ha_place *place,
+                                         struct hf_error *err)
+{
+    json_auto_t *answer = NULL;
+    const json_t *listed;
+    size_t i;
+
+    if (place->kind != HF_HA_HOLDFAST)
+        return HF_OK;
+    enum hf_status status = hf_cli_get_at(cli, &answer, err, "%s/jobs", place->path);
+    json_array_foreach(json_object_get(answer, "jobs"), i, listed)
+    {
+        const char *state = hf_json_text(listed, "state");
+        if (status == HF_OK && strcmp(state, "ended") != 0 && strcmp(state, "ending") != 0)
+            status = check_current(cli, place, hf_json_text(listed, "id"), err);
+    }
+    return status;
+}
+
 enum hf_status hf_ha_place_verify(struct hf_cli *cli, struct hf_ha_place *place,
                                   json_t **out_verdicts, struct hf_error *err)
 {

@@ -53,6 +53,11 @@ HF_MUST_USE enum hf_status hf_ha_daemon_rests(struct hf_cli *cli, const char *pa
 HF_MUST_USE enum hf_status hf_ha_place_verify(struct hf_cli *cli, struct hf_ha_place *place,
                                               json_t **out_verdicts, struct hf_error *err);
 
+/* HF_CORRUPT: the plugin would not start a job of the place, because the storage shows newer state or
+ * the job's end. The target of a migration could not detect that. */
+HF_MUST_USE enum hf_status hf_ha_place_check_current(struct hf_cli *cli, struct hf_ha_place *place,
+                                                     struct hf_error *err);
+
 /* HF_INVALID: --flink is neither 1 nor 2. */
 HF_MUST_USE enum hf_status hf_ha_check_flink(const struct hf_cli *cli, struct hf_error *err);
 

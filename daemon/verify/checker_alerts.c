@@ -56,7 +56,7 @@ static void alert_raise(struct hf_checker *c, const struct hf_checked_job *job)
                  "Run `holdfast recover %s %s`. If it cannot put the files back and the job is "
                  "still running, take a savepoint now, and add --folder for it",
                  label.text, l->id);
-    if (hf_quarantine_is_refusal(job->failure))
+    if (hf_quarantine_is_for_start_check(job->failure))
         snprintf(advice, sizeof advice, "Run `holdfast checkpoints verify %s %s` for the remedy",
                  label.text, l->id);
     if (strstr(job->failure, HF_VERIFY_REFUSED) != NULL)

@@ -3,6 +3,7 @@
 #include "maintenance/migrate/daemon_cluster.h"
 
 #include "backends/common/json_buf.h"
+#include "base/quarantine_reason.h"
 #include "maintenance/migrate/flink_version.h"
 #include "maintenance/roots/checkpoint_object.h"
 
@@ -89,7 +90,7 @@ static enum hf_status export_job(const struct hf_daemon_cluster *daemon, const j
     json_int_t file;
     enum hf_status status = export_checkpoints(daemon, id, job, err);
 
-    if (!json_is_null(json_object_get(graph, "quarantined")))
+    if (hf_quarantine_is_obstacle(hf_json_text(graph, "quarantined"), false))
         graph = NULL;
     if (status == HF_OK && graph != NULL) {
         status = export_payload(daemon, "graphs", graph, x, &file, err);

@@ -85,7 +85,7 @@ void hf_job_recovery_quarantine(struct hf_job_recovery *job, const char *reason)
     size_t size = strlen(reason);
     const char *remedy = strstr(reason, ". ");
 
-    if (hf_quarantine_is_refusal(reason) && remedy != NULL) {
+    if (hf_quarantine_is_for_start_check(reason) && remedy != NULL) {
         hf_error_set(&job->obstacle, HF_CORRUPT, "%.*s, so the last JobManager did not start it",
                      (int)(remedy - reason), reason);
         job->note = hf_job_recovery_keep(job, HF_BYTES_OF_STRING(remedy + 2));
@@ -145,16 +145,20 @@ void hf_verify_job(struct hf_verifier *verifier, const struct hf_job_recovery *j
 
     if (!hf_check_begin(&c, verifier, out))
         return;
-    c.part = has_graph ? HF_VERIFY_CHECKPOINT : HF_VERIFY_GRAPH;
+    c.part = has_graph && !hf_quarantine_is_for_start_check(job->obstacle.text)
+                 ? HF_VERIFY_CHECKPOINT
+                 : HF_VERIFY_GRAPH;
     if (job->obstacle.status != HF_OK)
         hf_check_problem(&c,
                          job->obstacle.status == HF_CORRUPT ? HF_NOT_RESTORABLE : HF_NOT_CHECKED,
                          "", "%s", job->obstacle.text);
     notes_add(&c, job->note);
-    /* The checkpoint comes first, because a running job soon replaces it. */
-    c.part = HF_VERIFY_CHECKPOINT;
+    /* Such a finding also explains missing JARs, and no older checkpoint avoids it. */
+    c.part = HF_VERIFY_GRAPH;
     if (job->obstacle.status != HF_CORRUPT)
         hf_check_newer_state(&c, job);
+    /* The checkpoint comes first, because a running job soon replaces it. */
+    c.part = HF_VERIFY_CHECKPOINT;
     out->checkpoint_id = job->checkpoint_id;
     out->has_checkpoint_id = hf_check_has_id(job);
     if (is_given(job->handle_uri))

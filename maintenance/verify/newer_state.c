@@ -1,6 +1,7 @@
 #include "maintenance/verify/newer_state.h"
 
 #include "base/memory.h"
+#include "base/quarantine_reason.h"
 #include "base/text.h"
 #include "base/uri.h"
 #include "maintenance/verify/check.h"
@@ -111,7 +112,7 @@ static bool list(struct hf_check *c, const char *uri, struct listing *l)
 }
 
 /* The IDs of different runs are not comparable, so an object of another series counts by its time. */
-static const struct object *latest_after(const struct listing *l)
+static const struct object *latest_after(const struct listing *l, uint64_t listed_id)
 {
     const struct hf_newer_state_search *s = l->search;
     const struct object *latest = NULL;
@@ -128,7 +129,8 @@ static const struct object *latest_after(const struct listing *l)
         const bool is_later = s->has_object && strcmp(o->name.series, s->object.series) == 0
                                   ? o->name.id > s->object.id
                                   : o->written_ms > written_ms;
-        if (!is_uncommitted && is_later &&
+        const bool is_imported_copy = o->name.token == 0 && o->name.id <= listed_id;
+        if (!is_uncommitted && !is_imported_copy && is_later &&
             (latest == NULL || o->written_ms > latest->written_ms ||
              (o->written_ms == latest->written_ms && o->name.id > latest->name.id)))
             latest = o;
@@ -170,15 +172,15 @@ static void check_end(struct hf_check *c, const struct hf_job_recovery *job,
                      FROM_BACKUP "its checkpoint objects are gone, as after a job's end", job->job,
                      job->checkpoint_id);
     hf_check_note(c,
-                  "if it has ended, run `holdfast jobs delete` while its JobManagers are stopped, "
-                  "and do not start its application again");
+                  "if it has ended, stop its JobManagers, and run `holdfast jobs delete`, or for "
+                  "an application `holdfast clusters delete`");
     hf_check_note(c, "to resume it from that checkpoint, " ALLOW_OLDER);
 }
 
 static void check_backup(struct hf_check *c, const struct hf_job_recovery *job,
                          const struct listing *l)
 {
-    const struct object *later = latest_after(l);
+    const struct object *later = latest_after(l, job->checkpoint_id);
 
     if (later == NULL) {
         check_end(c, job, l);
@@ -223,4 +225,17 @@ void hf_check_newer_state(struct hf_check *c, const struct hf_job_recovery *job)
             check_other_store(c, job);
     }
     hf_free(l.objects);
+}
+
+void hf_verify_newer_state(struct hf_verifier *verifier, const struct hf_job_recovery *job,
+                           struct hf_verification *out)
+{
+    struct hf_check c;
+
+    if (!hf_check_begin(&c, verifier, out))
+        return;
+    if (hf_quarantine_is_refusal(job->obstacle.text))
+        hf_check_problem(&c, HF_NOT_RESTORABLE, "", "%s", job->obstacle.text);
+    else
+        hf_check_newer_state(&c, job);
 }

@@ -267,8 +267,8 @@ void hf_running_job_verify(struct hf_files_by_uri *places, const struct hf_runni
         const char *path = hf_json_text(fault, "path");
         hf_job_verdict_set(out, HF_NOT_RESTORABLE, "%s", v.reason.text);
         bool skips_newest = newest != NULL && v.part == HF_VERIFY_CHECKPOINT && path[0] != '\0';
-        /* The checkpoints of a refused job are outdated, although they may be complete. */
-        if (!hf_quarantine_is_refusal(v.reason.text))
+        /* The checkpoints of such a job may be outdated, even if they are complete. */
+        if (!hf_quarantine_is_for_start_check(v.reason.text))
             restorable_find(verifier, job, job->count - skips_newest, &out->last_restorable);
         blockage_find(verifier, &job->recovery, known_at, history, out);
     }

@@ -202,6 +202,11 @@ void hf_job_recovery_quarantine(struct hf_job_recovery *job, const char *reason)
 void hf_verify_job(struct hf_verifier *verifier, const struct hf_job_recovery *job,
                    struct hf_verification *out);
 
+/* Only the part of hf_verify_job that compares the HA metadata with the storage (newer_state.h), including
+ * a recorded refusal. It reads no state file. */
+void hf_verify_newer_state(struct hf_verifier *verifier, const struct hf_job_recovery *job,
+                           struct hf_verification *out);
+
 /* Reads the job's current HA metadata into a zeroed struct. */
 typedef enum hf_status (*hf_job_loader)(void *arg, struct hf_job_recovery *job,
                                         struct hf_error *err);

@@ -456,6 +456,11 @@ static void health_of_recovery(struct hf_job_view *view)
         hf_text_or(json_string_value(json_object_get(view->recovery, "verdict")), "");
     const char *reason = json_string_value(json_object_get(view->recovery, "reason"));
 
+    /* A JobManager would not help, so this reason precedes that of the missing leader. */
+    if (view->status == HF_STATUS_NO_LEADER && reason != NULL && hf_quarantine_is_refusal(reason))
+        view->health_reason =
+            "The storage has newer state or signs of the job's end, so a JobManager would not "
+            "start the job";
     if (strcmp(verdict, "restorable") == 0)
         health_note(view, HF_HEALTH_HEALTHY, "");
     else if (strcmp(verdict, "not restorable") == 0)

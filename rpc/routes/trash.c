@@ -6,6 +6,7 @@
 #include "base/text.h"
 #include "gc/recovery_choice.h"
 #include "gc/store_age.h"
+#include "gc/sweep/storage_dir.h"
 #include "rpc/jobs/job_view.h"
 #include "rpc/jobs/zookeeper_clusters.h"
 #include "rpc/routes/pages.h"
@@ -32,12 +33,23 @@ static bool is_recovered(struct hf_edit e, const char *kind, const char *id)
            !hf_payload_is_ended(e.ks, e.ref, kind, id, &payload);
 }
 
+/* The fencing token in the name of a checkpoint's object, or 0. */
+static uint64_t token_of(const struct hf_checkpoint_info *checkpoint)
+{
+    json_auto_t *properties = hf_json_stored(checkpoint->properties);
+    const char *slash =
+        strrchr(hf_text_or(json_string_value(json_object_get(properties, "object")), ""), '/');
+    struct hf_object_name name;
+
+    return slash != NULL && hf_object_name_parse(HF_BYTES_OF_STRING(slash + 1), &name) ? name.token
+                                                                                       : 0;
+}
+
 /* The checkpoint that the plugin tries first, or null. *out_has_any: the job has checkpoints. */
 static json_t *resume_point(struct hf_service *service, struct hf_edit e, const char *job,
                             bool *out_has_any)
 {
     struct hf_store_age store = {service->store_made_ms != NULL ? *service->store_made_ms : 0, 0};
-    bool is_from_backup = false;
     struct hf_checkpoint_info newest = {.id = 0};
     struct hf_checkpoint_info info;
     struct hf_walk walk;
@@ -52,14 +64,12 @@ static json_t *resume_point(struct hf_service *service, struct hf_edit e, const 
         *out_has_any = true;
         if (!hf_checkpoint_decode(walk.entry.value, &info))
             continue;
-        if (hf_recovery_choice_offer(&choice, info.quarantined)) {
+        if (hf_recovery_choice_offer(&choice, info.quarantined))
             newest = info;
-            is_from_backup =
-                hf_is_from_backup(store, walk.entry.create_revision, info.completed_ms);
-        }
     }
     if (choice == HF_RECOVERS_NOTHING)
         return json_null();
+    const bool is_from_backup = hf_is_from_backup(store, token_of(&newest), newest.completed_ms);
     return json_pack("{s:I, s:o, s:I, s:o*}", "id", (json_int_t)newest.id, "path",
                      hf_json_bytes(newest.pointer), "completed_ms", (json_int_t)newest.completed_ms,
                      "from_backup", is_from_backup ? json_true() : NULL);

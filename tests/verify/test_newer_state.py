@@ -3,11 +3,12 @@ import json
 import os
 import shutil
 
-from tests.deletion.scenario import JOB_A, PluginJob
+from tests.deletion.scenario import JOB_A, JOB_B, PluginJob
 from tests.deletion.serialized import SerializedScenario
 from tests.verify.test_continuous import RARELY, Checks
 
 OUTDATED = f"job {JOB_A} would resume from checkpoint 1 of a restored backup, although it has since written checkpoint 2"
+LATEST = "latest checkpoint of"
 WITHOUT_STATE = f"job {JOB_A} would start without its latest state"
 
 
@@ -19,7 +20,17 @@ class NewerState(Checks, SerializedScenario):
     def commit(self, number):
         self.clock.advance(wall=10)
         directory = self.checkpoint(self.job.directory, number)
-        return self.commit_with_object(self.job, number, directory, self.serialized(number, directory, self.state_of(directory)), retained=3)
+        path = self.commit_with_object(self.job, number, directory, self.serialized(number, directory, self.state_of(directory)), retained=3)
+        self.storage.snapshot()
+        return path
+
+    def record(self):
+        """Returns the ID of the store, and the path of its submission record."""
+        store = self.get("/v1/status")["store_id"]
+        path = f"{self.storage.ha_directory}/orders/blob/job_{JOB_A}/blob_holdfast-{store}-00000000-00000000"
+        self.storage.write(path, b'{"format": 1, "restore_path": ""}')
+        self.storage.snapshot()
+        return store, path
 
     def backup(self):
         self.prepare("backup", f"{self.sandbox.work}/backup")
@@ -59,7 +70,7 @@ class NewerState(Checks, SerializedScenario):
         self.restore_outdated()
         deletion = self.prepare("jobs", "delete", "default/orders", JOB_A)
         self.assertIn("in the restored backup", deletion.output)
-        self.assertNotIn("latest checkpoint of", deletion.output)
+        self.assertNotIn(LATEST, deletion.output)
         undo = self.holdfast("undo", self.undo_id(deletion))
         self.assertEqual(undo.code, 10)
         self.assertIn(OUTDATED, undo.output)
@@ -86,12 +97,11 @@ class NewerState(Checks, SerializedScenario):
         self.storage.write(first.replace("checkpoint-1-", "checkpoint-2-"), b"uncommitted")
         self.job.suspend()
         self.assertEqual((self.verify()[0], self.fleet()[0]), (0, 0))
-        self.assertIn("latest checkpoint of", self.prepare("jobs", "delete", "default/orders", JOB_A, "--dry-run").output)
+        self.assertIn(LATEST, self.prepare("jobs", "delete", "default/orders", JOB_A, "--dry-run").output)
 
     def test_a_backup_from_before_the_first_checkpoint(self):
         self.begin()
-        record = f"{self.storage.ha_directory}/orders/blob/job_{JOB_A}/blob_holdfast-{self.get('/v1/status')['store_id']}-00000000-00000000"
-        self.storage.write(record, b'{"format": 1, "restore_path": ""}')
+        _, record = self.record()
         self.backup()
         self.commit(1)
         self.restore()
@@ -128,3 +138,49 @@ class NewerState(Checks, SerializedScenario):
         self.assertEqual(self.verify()[0], 10)
         self.job.suspend()
         self.assertEqual(self.verify()[0], 0)
+
+    def test_recover_finds_the_first_checkpoint_also_after_a_deletion(self):
+        of_job, of_cluster = ["jobs", "delete", "default/orders", JOB_A], ["clusters", "delete", "default/orders"]
+        for has_start, deletion in (False, of_job), (True, of_job), (False, of_cluster):
+            with self.subTest(has_start=has_start, deletion=deletion[0]):
+                self.start(RARELY)
+                self.job = PluginJob(self, "orders", JOB_A, self.cp1, submit=not has_start)
+                if has_start:
+                    self.job.submit_from(self.checkpoint(f"{self.cp1}/{JOB_B}", 1))
+                self.backup()
+                self.commit(2)
+                self.restore()
+                self.prepare(*deletion)
+                self.assertEqual(self.prepare("recover", "default/orders", JOB_A, "-q").output.split()[-1], self.uri(f"{self.job.directory}/chk-2"))
+
+    def test_an_outdated_job_is_not_exported(self):
+        newer = self.restore_outdated()
+        archive = f"{self.sandbox.work}/export"
+        export = ["export", archive, "--from", "holdfast", "--cluster-id", "orders"]
+        result = self.holdfast(*export)
+        self.assertEqual((result.code, OUTDATED in result.output, os.path.exists(archive)), (10, True, False))
+        os.rename(newer, f"{os.path.dirname(newer)}/checkpoint-1-{'f' * 12}-0-12345678")  # as an import copies it
+        self.prepare(*export)
+
+    def test_an_export_has_the_graph_of_a_job_that_was_quarantined_for_its_storage(self):
+        self.begin()
+        self.commit(1)
+        self.job.session.call("POST", f"/graphs/{JOB_A}/quarantine", {"reason": "the checkpoint storage did not respond"})
+        self.job.suspend()
+        self.prepare("export", f"{self.sandbox.work}/export", "--from", "holdfast", "--cluster-id", "orders")
+        self.prepare("import", f"{self.sandbox.work}/export", "--to", "holdfast", "--cluster-id", "copy")
+        self.assertEqual([each["id"] for each in self.get("/v1/clusters/default/copy/graphs")["graphs"]], [JOB_A])
+
+    def test_an_ended_store_keeps_the_record_that_protects_newer_state(self):
+        for has_checkpoint, is_outdated in (False, True), (True, True), (True, False):
+            with self.subTest(has_checkpoint=has_checkpoint, is_outdated=is_outdated):
+                self.begin()
+                original, record = self.record()
+                if has_checkpoint:
+                    self.commit(1)
+                self.backup()
+                if is_outdated:
+                    self.commit(2)
+                self.restore()
+                self.prepare("gc", "run", "--ha-folder", self.storage.ha_directory, "--holdfast", "--ended-store", original)
+                self.assertEqual((os.path.exists(record), self.verify()[0]), (is_outdated, 10 if is_outdated else 0))
