@@ -65,9 +65,15 @@ final class MissingJobCheck {
     /** A restore path shows the user's choice only if the other store's job did not start from it too. */
     private static List<Path> unchosenRecords(Cluster cluster, String job, String restorePath) throws IOException {
         List<Path> records = cluster.submissions.ofOtherStores(job);
-        boolean isChosen = records.isEmpty() || cluster.submissions.hasOwn(job)
+        boolean isChosen = records.isEmpty() || (cluster.submissions.hasOwn(job) && !continuesEmptyRun(cluster, job))
                 || (!restorePath.isEmpty() && !SubmissionRecords.anyHasRestorePath(records, restorePath));
         return isChosen ? List.of() : records;
+    }
+
+    /** A redeployment has quarantined the job before its first checkpoint in this store, so its own record may come from a backup. */
+    private static boolean continuesEmptyRun(Cluster cluster, String job) throws IOException {
+        return cluster.deployment.mayBeQuarantined(job)
+                && cluster.read(cluster.path + "/jobs/" + job + "/checkpoints").path("of_former_owners").isEmpty();
     }
 
     private static String whyWithoutState(Cluster cluster, String job, List<Path> records) throws IOException {

@@ -149,6 +149,17 @@ class SubmissionRecordTest extends Leading {
     }
 
     @Test
+    void a_redeployment_does_not_start_a_job_from_a_backup_without_its_checkpoints() throws Exception {
+        submit("");
+        awaitRecord("");
+        graphs().releaseAndTryRemove(NAME);
+        lostJob("embedded");
+        daemon.quarantines = Client.JSON.readTree("[{\"id\": \"1\", \"graphs\": [\"" + NAME + "\"]}]");
+        assertEquals("halted", assertThrows(IllegalStateException.class, () -> submit("")).getMessage());
+        submit("/chk-9");
+    }
+
+    @Test
     void the_restore_path_from_which_the_other_store_started_the_job_is_no_choice() throws Exception {
         Files.writeString(lostJob("embedded"), "{\"format\":1,\"restore_path\":\"/initial\"}");
         assertEquals("halted", assertThrows(IllegalStateException.class, () -> submit("/initial")).getMessage());
