@@ -333,7 +333,8 @@ static void warn_of_leftovers(const struct hf_gc_cli_plan *p)
             " file(s) are kept because that store may have had a later run or checkpoint of their "
             "jobs "
             "(HA_LACKING). Start those "
-            "jobs from their latest checkpoints, and repeat the command. To give them up, add "
+            "jobs from their latest checkpoints, and repeat the command; a deleted job counts "
+            "while it is in the daemon's trash. To give them up, add "
             "--ended-cluster ID for a cluster that has ended. If no other HA service uses the "
             "directory, --sole gives up all of them, at the latest 30 days after a restore",
             count[HF_GC_HA_LACKING]);

@@ -475,6 +475,32 @@ static void check_assumption(const struct advising *a)
     doubt(a, &why);
 }
 
+/* A backup from before a job's first checkpoint does not show where the job has written it. */
+static void check_backup(const struct advising *a, const char *folder)
+{
+    struct hf_selection *s = &a->out->selection;
+    bool is_outdated = a->job->is_from_backup;
+    struct hf_error why = {0};
+
+    if (a->job->recovery != NULL && !a->history.runs) {
+        struct hf_verifier *verifier = hf_verifier_new(a->inventory->places);
+        struct hf_verification v;
+        hf_verify_newer_state(verifier, a->job->recovery, &v);
+        is_outdated = v.verdict != HF_RESTORABLE;
+        if (is_outdated)
+            json_array_append_new(s->warnings, json_string(v.reason.text));
+        hf_verification_release(&v);
+        hf_verifier_free(verifier);
+    }
+    if (is_outdated && folder[0] == '\0' &&
+        (s->chosen == NULL ||
+         hf_is_same_directory(hf_json_text(s->chosen, "path"), hf_text_or(a->history.start, ""))))
+        hf_error_set(&why, HF_UNAVAILABLE,
+                     "the job may have written a checkpoint or savepoint after the restored "
+                     "backup. Specify its directory with --folder");
+    doubt(a, &why);
+}
+
 /* Neither the trash nor a mirror has anything newer than the checkpoint that the HA service saw last. */
 static bool has_last(const struct advising *a)
 {
@@ -605,6 +631,7 @@ static void select_own(struct advising *a, const char *folder)
     check_writer(a);
     check_end(a);
     check_assumption(a);
+    check_backup(a, folder);
     note_searched(a, searches_roots, !is_settled);
 }
 

@@ -55,6 +55,8 @@ struct hf_inventory_job {
     bool lacks_graph;
     /* The cluster's last JobManager ended while the daemon was down. */
     bool is_end_unseen;
+    /* Its record is from a restored backup, and its HA metadata is deleted or quarantined. */
+    bool is_from_backup;
     /* The cluster has a leader, and runs other jobs or has outlived this one. */
     bool is_in_session;
     /* The cluster's owner on Kubernetes, such as "Deployment NAMESPACE/NAME". */

@@ -423,6 +423,7 @@ void hf_job_search_records(struct hf_job_search *s, const struct hf_daemon_api *
             precedes_store(s, api, &job)) {
             default_directory(api, record, directory);
             job.history.directory = directory;
+            job.is_from_backup = true;
             job.history.assumption =
                 "the restored backup does not show the job's directory. If it is not in the "
                 "cluster's execution.checkpointing.dir, specify it with --folder";

@@ -185,6 +185,12 @@ enum hf_status hf_export_daemon(const struct hf_daemon_cluster *daemon, struct h
         export_results(daemon, "application-results", x, err) != HF_OK ||
         export_applications(daemon, x, err) != HF_OK)
         return err->status;
+    if (hf_json_int(cluster, "quarantines") > 0 &&
+        json_array_append_new(
+            x->not_checked,
+            json_string("the jobs of earlier deployments and owners are not exported; `holdfast "
+                        "clusters show` lists their quarantines")) != 0)
+        return no_memory(err);
     const char *version = hf_json_text(cluster, "flink_version");
     *out_head = json_pack("{s:s, s:s, s:O, s:O, s:s, s:s, s:s}", "backend", "holdfast", "store",
                           daemon->endpoint, "namespace", json_object_get(cluster, "namespace"),

@@ -1,6 +1,7 @@
 /* maintenance/verify/newer_state.h: finds state of a job that is in high-availability.storageDir but
- * not in the metadata store, as after the restore of a backup, or signs that the job has ended since. The plugin does not start such a job
- * (OutdatedBackup.java, MissingJobCheck.java). While a JobManager leads, its own check decides. */
+ * not in the metadata store, as after the restore of a backup, or signs that the job has ended since.
+ * The plugin does not start such a job (OutdatedBackup.java, MissingJobCheck.java). While a JobManager
+ * leads, its own check decides. */
 #ifndef HF_MAINTENANCE_VERIFY_NEWER_STATE_H
 #define HF_MAINTENANCE_VERIFY_NEWER_STATE_H
 

@@ -153,6 +153,20 @@ class NewerState(Checks, SerializedScenario):
                 self.prepare(*deletion)
                 self.assertEqual(self.prepare("recover", "default/orders", JOB_A, "-q").output.split()[-1], self.uri(f"{self.job.directory}/chk-2"))
 
+    def test_recover_does_not_name_the_restore_path_of_a_job_with_a_directory_of_its_own(self):
+        self.start(RARELY)
+        self.job = PluginJob(self, "orders", JOB_A, self.cp1, submit=False)
+        self.job.submit_from(self.checkpoint(f"{self.cp1}/{JOB_B}", 1))
+        self.job.directory = f"{self.cp2}/{JOB_A}"
+        self.backup()
+        self.commit(2)
+        self.restore()
+        recover = ["recover", "default/orders", JOB_A, "-q"]
+        self.assertEqual(self.holdfast(*recover).code, 8)
+        self.prepare("jobs", "delete", "default/orders", JOB_A)
+        self.assertEqual(self.holdfast(*recover).code, 8)
+        self.assertEqual(self.prepare(*recover, "--folder", self.cp2).output.split()[-1], f"{self.job.directory}/chk-2")
+
     def test_an_outdated_job_is_not_exported(self):
         newer = self.restore_outdated()
         archive = f"{self.sandbox.work}/export"
