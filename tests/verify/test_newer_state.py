@@ -63,6 +63,7 @@ class NewerState(Checks, SerializedScenario):
                 self.assertIn("allow-older-checkpoint", notes)
                 code, jobs = self.fleet()
                 self.assertEqual((code, jobs[JOB_A]["reason"], jobs[JOB_A]["last_restorable"]), (10, OUTDATED, None))
+                self.assertIn("newer state", self.get("/v1/jobs?cluster=orders")["jobs"][0]["health_reason"])
                 [alert] = self.alerts()
                 self.assertIn(f"{OUTDATED}. Run `holdfast checkpoints verify default/orders {JOB_A}`", alert["text"])
 
