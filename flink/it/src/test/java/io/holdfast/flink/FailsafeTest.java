@@ -193,8 +193,13 @@ class FailsafeTest {
         return folder.resolve("ha/holdfast-failsafe/default/test");
     }
 
+    /** Flink's "create" includes an "exists", which is no operation of its own here. */
     private void hook(FaultyStorage.Hook hook) {
-        FaultyStorage.HOOKS.put(directory().toString(), hook);
+        FaultyStorage.HOOKS.put(directory().toString(), (operation, file) -> {
+            if (!operation.equals("exists")) {
+                hook.before(operation, file);
+            }
+        });
     }
 
     private static List<String> names(Path directory, String prefix) {
