@@ -59,14 +59,18 @@ static void seek_newer_state(struct hf_daemon_api api, const json_t *cluster, co
             : json_object_get(newest, "completed_ms") == NULL ||
                   (revision != NULL && !hf_is_restore_step(search.object.token,
                                                            (uint64_t)json_integer_value(revision)));
-    if (is_current || out->job == NULL || out->obstacle.status != HF_OK)
+    if (is_current || out->job == NULL)
         return;
     const enum hf_status status = api.get(api.arg, "/v1/status", &daemon, &why);
-    if (status == HF_FORBIDDEN)
-        out->note =
-            "not checked for newer state than the daemon has, which requires a read-only token";
-    else if (status != HF_OK)
-        hf_error_set(&out->obstacle, HF_UNAVAILABLE, "not checked for newer state: %s", why.text);
+    /* Only a checkpoint's fencing token gives a reason to suspect a restore. */
+    if (status == HF_FORBIDDEN && newest == NULL) {
+        out->note = hf_text_or(
+            out->note,
+            "not checked for state in another metadata store, which requires a read-only token");
+    } else if (status != HF_OK) {
+        out->newer_state_failure =
+            keep(out, status == HF_FORBIDDEN ? "that requires a read-only token" : why.text);
+    }
     hf_text_copy(search.store_id, sizeof search.store_id, hf_json_text(daemon, "store_id"));
     search.store = (struct hf_store_age){(uint64_t)hf_json_int(daemon, "store_made_ms"),
                                          (uint64_t)hf_json_int(daemon, "revision")};

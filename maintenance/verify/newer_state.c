@@ -218,6 +218,10 @@ void hf_check_newer_state(struct hf_check *c, const struct hf_job_recovery *job)
 {
     struct listing l = {.search = &job->newer};
 
+    if (job->newer_state_failure != NULL)
+        hf_check_problem(c, HF_NOT_CHECKED, "",
+                         "the job was not checked for newer state than the daemon has: %s",
+                         job->newer_state_failure);
     if (job->objects_dir != NULL && list(c, job->objects_dir, &l)) {
         if (job->newer.has_checkpoint)
             check_backup(c, job, &l);

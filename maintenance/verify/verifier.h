@@ -171,6 +171,8 @@ struct hf_job_recovery {
     /* See hf_newer_state_request. */
     const char *objects_dir;
     struct hf_newer_state_search newer;
+    /* Why that search may be needed, but could not be requested. */
+    const char *newer_state_failure;
     /* Owns the members above, if a function has filled the struct. */
     json_t *memory;
 };
