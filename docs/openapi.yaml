@@ -917,6 +917,13 @@ paths:
                         inline: {type: string, nullable: true}
                         quarantined: {type: string, nullable: true}
                       additionalProperties: true
+                  store_id: {type: string}
+                  store_made_ms: {type: integer}
+                  origin:
+                    type: object
+                    properties:
+                      store_id: {type: string}
+                      imported: {type: boolean}
                   of_former_owners:
                     type: array
                     items: {type: object}
@@ -1238,6 +1245,50 @@ paths:
                 required: [next_id]
                 properties:
                   next_id: {type: integer}
+                additionalProperties: true
+        default:
+          description: An error. The status field identifies the cause.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Error'}
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              required: [to]
+              properties:
+                to: {type: integer}
+              additionalProperties: true
+  /v1/clusters/{ns}/{cluster}/jobs/{job}/origin:
+    post:
+      summary: Record where a job last ran
+      parameters:
+      - name: ns
+        in: path
+        required: true
+        schema: {type: string}
+      - name: cluster
+        in: path
+        required: true
+        schema: {type: string}
+      - name: job
+        in: path
+        required: true
+        schema: {type: string}
+      - {$ref: '#/components/parameters/Session'}
+      - {$ref: '#/components/parameters/Fence'}
+      responses:
+        '200':
+          description: Success. Any write is durable.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [revision]
+                properties:
+                  revision: {type: integer}
                 additionalProperties: true
         default:
           description: An error. The status field identifies the cause.

@@ -5,6 +5,7 @@
  * there; return with an empty transaction if it is what was asked for, since clients repeat a
  * call whose answer was lost; refuse if it is something else; otherwise fill in the change. */
 #include "store/catalog_parts.h"
+#include "store/job_origin.h"
 
 #include "base/mutant.h"
 #include "store/probe_records.h"
@@ -226,6 +227,8 @@ enum hf_status hf_catalog_payload_delete(struct hf_edit e, const char *kind, con
     if (*out_removed) {
         hf_txn_delete(e.txn, hf_kind_key(e.ref, kind, id).text);
         hf_payload_drop(e.txn, there.blob);
+        if (strcmp(kind, "graphs") == 0)
+            hf_job_origin_drop(e, id);
     }
     return hf_catalog_finish(e);
 }

@@ -71,6 +71,7 @@ static const struct {
     {"POST " CLUSTER "/jobs/*/counter/raise", "next_id"},
     {"POST " CLUSTER "/jobs/*/counter/reserve", "from"},
     {"POST " CLUSTER "/jobs/*/discards/done", "struck"},
+    {"POST " CLUSTER "/jobs/*/origin", "revision"},
     {"POST " CLUSTER "/jobs/*/gc/*", "accepted"},
     {"POST " CLUSTER "/*/*/clean", "revision"},
     {"POST " CLUSTER "/*/*/quarantine", "revision"},

@@ -40,6 +40,7 @@ static const struct act {
     {"POST", "jobs/*/discards/done", "confirmed checkpoint deletions of job"},
     {"POST", "jobs/*/counter/reserve", "reserved checkpoint IDs of job"},
     {"POST", "jobs/*/counter/raise", "raised the checkpoint counter of job"},
+    {"POST", "jobs/*/origin", "recorded the origin of job"},
     {"PUT", "results/*", "stored the result of job"},
     {"POST", "results/*/clean", "cleaned up after job"},
     {"POST", "results/*/quarantine", "quarantined the result of job"},

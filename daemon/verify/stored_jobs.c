@@ -20,6 +20,7 @@
 #include "rpc/jobs/zookeeper_jobs.h"
 #include "rpc/patterns.h"
 #include "store/clusters.h"
+#include "store/job_origin.h"
 #include "store/observed.h"
 #include "znode/flink_paths.h"
 
@@ -151,16 +152,21 @@ void hf_stored_job_seek_newer_state(struct hf_service *service, const char *clus
     const struct hf_keyspace ks = service->ops->confirmed(service, &search.store.revision);
     struct hf_leader_info leader;
     struct hf_cluster_info info;
+    struct hf_job_origin origin;
     struct hf_cluster_ref ref;
+    char data[HF_KEY_SIZE_MAX + 1];
     char ns[HF_NAME_MAX + 1];
     char name[HF_NAME_MAX + 1];
 
     snprintf(ref.path, sizeof ref.path, "%s", cluster);
     if (source->kind != HF_SOURCE_PLUGIN || service->store_id == NULL ||
         service->store_made_ms == NULL || hf_leader_get(ks, cluster, &leader) ||
-        !hf_cluster_get(ks, &ref, &info) || !hf_cluster_ref_names(cluster, ns, name, sizeof ns) ||
-        (job->count == 0 && has_other_entries(ks, cluster, job->recovery.job)))
+        !hf_cluster_get(ks, &ref, &info) || !hf_cluster_ref_names(cluster, ns, name, sizeof ns))
         return;
+    search.has_other_entries = job->count == 0 && has_other_entries(ks, cluster, job->recovery.job);
+    snprintf(data, sizeof data, "%s/jobs/%.32s", ref.path, job->recovery.job);
+    if (hf_job_origin_get(ks, data, &origin))
+        memcpy(search.origin_store, origin.store_id, sizeof search.origin_store);
     hf_hex_encode(service->store_id->bytes, sizeof service->store_id->bytes, search.store_id);
     search.store.made_ms = *service->store_made_ms;
     if (job->count > 0)

@@ -51,17 +51,24 @@ static void seek_newer_state(struct hf_daemon_api api, const json_t *cluster, co
         hf_newer_state_set_checkpoint(
             &search, hf_text_or(hf_json_text(newest, "object"), hf_checkpoint_object(newest)),
             (uint64_t)hf_json_int(newest, "completed_ms"));
+    hf_text_copy(search.origin_store, sizeof search.origin_store,
+                 hf_json_text(json_object_get(lists, "origin"), "store_id"));
+    search.has_other_entries = json_array_size(json_object_get(lists, "discards")) > 0 ||
+                               json_array_size(json_object_get(lists, "of_former_owners")) > 0;
     const json_t *revision = json_object_get(lists, "revision");
     const bool is_current =
         newest == NULL
-            ? json_array_size(json_object_get(lists, "discards")) > 0 ||
-                  json_array_size(json_object_get(lists, "of_former_owners")) > 0
+            ? search.has_other_entries
             : json_object_get(newest, "completed_ms") == NULL ||
                   (revision != NULL && !hf_is_restore_step(search.object.token,
                                                            (uint64_t)json_integer_value(revision)));
-    if (is_current || out->job == NULL)
+    if ((is_current && search.origin_store[0] == '\0') || out->job == NULL)
         return;
-    const enum hf_status status = api.get(api.arg, "/v1/status", &daemon, &why);
+    /* A trash entry does not describe the store, and neither does a daemon up to 0.8.0. */
+    const bool is_described = json_object_get(lists, "store_id") != NULL;
+    const enum hf_status status =
+        is_described ? HF_OK : api.get(api.arg, "/v1/status", &daemon, &why);
+    const json_t *store = is_described ? lists : daemon;
     /* Only a checkpoint's fencing token gives a reason to suspect a restore. */
     if (status == HF_FORBIDDEN && newest == NULL) {
         out->note = hf_text_or(
@@ -71,9 +78,9 @@ static void seek_newer_state(struct hf_daemon_api api, const json_t *cluster, co
         out->newer_state_failure =
             keep(out, status == HF_FORBIDDEN ? "that requires a read-only token" : why.text);
     }
-    hf_text_copy(search.store_id, sizeof search.store_id, hf_json_text(daemon, "store_id"));
-    search.store = (struct hf_store_age){(uint64_t)hf_json_int(daemon, "store_made_ms"),
-                                         (uint64_t)hf_json_int(daemon, "revision")};
+    hf_text_copy(search.store_id, sizeof search.store_id, hf_json_text(store, "store_id"));
+    search.store = (struct hf_store_age){(uint64_t)hf_json_int(store, "store_made_ms"),
+                                         (uint64_t)hf_json_int(store, "revision")};
     hf_newer_state_request(out, &search, hf_json_text(cluster, "storage_dir"),
                            hf_json_text(cluster, "cluster"));
 }

@@ -234,6 +234,24 @@ static enum hf_status put_result(const struct hf_daemon_cluster *daemon, const j
     return daemon->send(daemon->arg, "POST", path, json_pack("{s:b}", "keep", 1), err);
 }
 
+/* The plugin then waits for the source's result store before it starts the job. */
+static enum hf_status put_origin(const struct hf_daemon_cluster *daemon, const struct hf_import *m,
+                                 const json_t *job, struct hf_error *err)
+{
+    struct hf_error why = {0};
+    char path[128];
+
+    if (!json_is_integer(json_object_get(job, "plan")) ||
+        strcmp(hf_json_text(m->archive.manifest, "backend"), "holdfast") == 0)
+        return HF_OK;
+    snprintf(path, sizeof path, "/jobs/%s/origin", hf_json_text(job, "id"));
+    const enum hf_status status =
+        daemon->send(daemon->arg, "POST", path, json_pack("{s:b}", "imported", 1), &why);
+    /* A daemon up to 0.8.0 lacks the route. */
+    return status == HF_OK || status == HF_NOT_FOUND ? HF_OK
+                                                     : hf_error_set(err, status, "%s", why.text);
+}
+
 /* Graphs last, so that a JobManager that comes after an interruption finds no
  * job to start. See the top of this file. */
 static enum hf_status put_all(const struct hf_daemon_cluster *daemon, struct hf_import *m,
@@ -252,6 +270,8 @@ static enum hf_status put_all(const struct hf_daemon_cluster *daemon, struct hf_
     {
         if (status == HF_OK)
             status = put_checkpoints(daemon, m, item, err);
+        if (status == HF_OK)
+            status = put_origin(daemon, m, item, err);
     }
     json_array_foreach(json_object_get(m->plan, "applications"), i, item)
     {

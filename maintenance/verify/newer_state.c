@@ -14,6 +14,9 @@
 #define FROM_BACKUP \
     "job %s would resume from checkpoint %" PRIu64 " of a restored backup, although "
 #define ALLOW_OLDER "start the JobManager with holdfast.recovery.allow-older-checkpoint: true"
+#define DELETE_IF_ENDED                                                                 \
+    "if it has ended, stop its JobManagers, and run `holdfast jobs delete`, or for an " \
+    "application `holdfast clusters delete`"
 #define RESUBMIT                                                                                \
     "stop the cluster, run `holdfast jobs delete`, and start the job from the checkpoint that " \
     "`holdfast recover` names"
@@ -46,14 +49,22 @@ void hf_newer_state_request(struct hf_job_recovery *job, const struct hf_newer_s
 {
     char uri[HF_GC_FILES_PATH_MAX];
 
-    if (storage_dir[0] == '\0' || search->store_id[0] == '\0' ||
-        (search->has_checkpoint &&
-         !hf_is_from_backup(search->store, search->object.token, search->completed_ms)) ||
-        hf_gc_path(uri, NULL, "%.*s/%s/checkpoints_%s", (int)hf_path_size(storage_dir, 0),
-                   storage_dir, cluster_id, job->job) != HF_OK)
+    if (storage_dir[0] == '\0' || search->store_id[0] == '\0')
         return;
-    job->objects_dir = hf_job_recovery_keep(job, HF_BYTES_OF_STRING(uri));
     job->newer = *search;
+    if ((search->has_checkpoint
+             ? hf_is_from_backup(search->store, search->object.token, search->completed_ms)
+             : !search->has_other_entries) &&
+        hf_gc_path(uri, NULL, "%.*s/%s/checkpoints_%s", (int)hf_path_size(storage_dir, 0),
+                   storage_dir, cluster_id, job->job) == HF_OK)
+        job->objects_dir = hf_job_recovery_keep(job, HF_BYTES_OF_STRING(uri));
+}
+
+/* Checkpoint objects show the end of any other job. */
+static bool needs_record(const struct hf_newer_state_search *s)
+{
+    return !s->has_object && s->origin_store[0] != '\0' &&
+           strcmp(s->origin_store, s->store_id) != 0;
 }
 
 struct object {
@@ -67,6 +78,7 @@ struct listing {
     struct object *objects;
     size_t count;
     char foreign_store[HF_STORE_ID_DIGITS + 1]; /* of a submission record */
+    bool has_record;                            /* of this store, or of the job's origin */
 };
 
 static enum hf_status on_file(void *arg, const struct hf_gc_entry *entry)
@@ -80,6 +92,8 @@ static enum hf_status on_file(void *arg, const struct hf_gc_entry *entry)
     memcpy(own.at[0], l->search->store_id, sizeof own.at[0]);
     if (hf_submission_record_of(name, &own) == HF_FOREIGN_RECORD)
         hf_submission_record_store(name, l->foreign_store);
+    memcpy(own.at[1], l->search->origin_store, sizeof own.at[1]);
+    l->has_record |= hf_submission_record_of(name, &own) == HF_OWN_RECORD;
     if (!hf_object_name_parse(name, &object.name))
         return HF_OK;
     struct object *objects = hf_grow(l->objects, l->count, sizeof *objects);
@@ -104,7 +118,8 @@ static bool list(struct hf_check *c, const char *uri, struct listing *l)
         status = files->ops->list(files, path, false, on_file, l, &why);
     if (status == HF_OK || (is_accessible && status == HF_NOT_FOUND))
         return true;
-    if (!l->search->has_checkpoint && (!is_accessible || status == HF_FORBIDDEN))
+    if (!l->search->has_checkpoint && !needs_record(l->search) &&
+        (!is_accessible || status == HF_FORBIDDEN))
         hf_check_note(c, "not checked for state in another metadata store: %s", why.text);
     else
         hf_check_problem(c, HF_NOT_CHECKED, uri, "was not checked for newer state: %s", why.text);
@@ -138,16 +153,21 @@ static const struct object *latest_after(const struct listing *l, uint64_t liste
     return latest;
 }
 
-/* A local directory also seems empty if its volume is not mounted here. */
-static bool is_storage_dir_absent(const char *objects_dir)
+/* A local directory also seems empty if its volume is not mounted here. `uri` is two levels below
+ * high-availability.storageDir. */
+static bool check_mount(struct hf_check *c, const char *uri)
 {
-    const char *local = hf_uri_local_path(objects_dir);
+    const char *local = hf_uri_local_path(uri);
     char path[HF_GC_FILES_PATH_MAX];
 
     hf_text_copy(path, sizeof path, hf_text_or(local, ""));
     for (int level = 0; level < 2 && strrchr(path, '/') != NULL; level++)
         *strrchr(path, '/') = '\0';
-    return path[0] != '\0' && access(path, F_OK) != 0;
+    if (path[0] == '\0' || access(path, F_OK) == 0)
+        return true;
+    hf_check_problem(c, HF_NOT_CHECKED, uri,
+                     "was not checked for newer state: it is not mounted here, or it was deleted");
+    return false;
 }
 
 /* The plugin deletes a run's objects when the run ends. */
@@ -160,20 +180,12 @@ static void check_end(struct hf_check *c, const struct hf_job_recovery *job,
 
     for (size_t i = 0; is_gone && i < l->count; i++)
         is_gone = strcmp(l->objects[i].name.series, s->object.series) != 0;
-    if (!is_gone)
+    if (!is_gone || !check_mount(c, job->objects_dir))
         return;
-    if (is_storage_dir_absent(job->objects_dir)) {
-        hf_check_problem(
-            c, HF_NOT_CHECKED, job->objects_dir,
-            "was not checked for newer state: it is not mounted here, or it was deleted");
-        return;
-    }
     hf_check_problem(c, HF_NOT_RESTORABLE, "",
                      FROM_BACKUP "its checkpoint objects are gone, as after a job's end", job->job,
                      job->checkpoint_id);
-    hf_check_note(c,
-                  "if it has ended, stop its JobManagers, and run `holdfast jobs delete`, or for "
-                  "an application `holdfast clusters delete`");
+    hf_check_note(c, DELETE_IF_ENDED);
     hf_check_note(c, "to resume it from that checkpoint, " ALLOW_OLDER);
 }
 
@@ -214,6 +226,25 @@ static void check_other_store(struct hf_check *c, const struct hf_job_recovery *
     hf_free(records.objects);
 }
 
+/* Flink deletes the submission record of a job that ends. */
+static void check_record(struct hf_check *c, const struct hf_job_recovery *job)
+{
+    struct listing records = {.search = &job->newer};
+    char uri[HF_GC_FILES_PATH_MAX];
+
+    if (job->blob_dir != NULL &&
+        hf_gc_path(uri, NULL, "%s/job_%s", job->blob_dir, job->job) == HF_OK &&
+        list(c, uri, &records) && !records.has_record && check_mount(c, job->blob_dir)) {
+        hf_check_problem(c, HF_NOT_RESTORABLE, "",
+                         "job %s is from a backup or a copy of the metadata store, and its "
+                         "submission record is gone, as after a job's end",
+                         job->job);
+        hf_check_note(c, DELETE_IF_ENDED);
+        hf_check_note(c, "to run it again, " ALLOW_OLDER);
+    }
+    hf_free(records.objects);
+}
+
 void hf_check_newer_state(struct hf_check *c, const struct hf_job_recovery *job)
 {
     struct listing l = {.search = &job->newer};
@@ -228,6 +259,8 @@ void hf_check_newer_state(struct hf_check *c, const struct hf_job_recovery *job)
         else if (l.files > 0)
             check_other_store(c, job);
     }
+    if (needs_record(&job->newer) && c->out->verdict == HF_RESTORABLE)
+        check_record(c, job);
     hf_free(l.objects);
 }
 

@@ -14,6 +14,10 @@ struct hf_newer_state_search {
     /* "": there is no search. */
     char store_id[HF_STORE_ID_DIGITS + 1];
     struct hf_store_age store;
+    /* See struct hf_job_origin. "": none is known. */
+    char origin_store[HF_STORE_ID_DIGITS + 1];
+    /* The store has a discard or a quarantined run of the job, which explains its objects. */
+    bool has_other_entries;
     /* Of the job's newest checkpoint in the store. */
     bool has_checkpoint;
     uint64_t completed_ms;
@@ -27,8 +31,7 @@ void hf_newer_state_set_checkpoint(struct hf_newer_state_search *search, const c
                                    uint64_t completed_ms);
 
 struct hf_job_recovery;
-/* Makes hf_verify_job search the storage, unless the job has checkpointed since the last restore. For
- * a job without a checkpoint, call it only if the store has no discard or quarantined run of it. */
+/* Makes hf_verify_job search the storage, unless the job has checkpointed since the last restore. */
 void hf_newer_state_request(struct hf_job_recovery *job, const struct hf_newer_state_search *search,
                             const char *storage_dir, const char *cluster_id);
 

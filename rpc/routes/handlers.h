@@ -13,6 +13,10 @@ json_t *hf_jobs_json(struct hf_call *call, const struct hf_cluster_ref *ref);
 void hf_failsafe_json_add(struct hf_service *service, struct hf_keyspace ks,
                           const char *cluster_path, const struct hf_payload_info *graph,
                           json_t *list);
+/* Adds "origin" if the job has one. `data` is the prefix of its keys. */
+void hf_origin_json_add(struct hf_keyspace ks, const char *data, json_t *job);
+/* Adds "store_id" and "store_made_ms". Returns `answer`. */
+json_t *hf_store_json_add(const struct hf_service *service, json_t *answer);
 /* The text to append to a NOT_FOUND if the call's cluster is on the ZooKeeper-compatible endpoint;
  * otherwise "". */
 const char *hf_unmodified_advice(struct hf_call *call);
@@ -47,6 +51,7 @@ void hf_handler_checkpoint_release(struct hf_call *call);
 void hf_handler_discards_done(struct hf_call *call);
 void hf_handler_counter_reserve(struct hf_call *call);
 void hf_handler_counter_raise(struct hf_call *call);
+void hf_handler_origin_put(struct hf_call *call);
 void hf_handler_result_put(struct hf_call *call);
 void hf_handler_result_clean(struct hf_call *call);
 void hf_handler_result_list(struct hf_call *call);

@@ -270,15 +270,9 @@ void hf_handler_session_open(struct hf_call *call)
     if (status == HF_OK)
         status = session_to_table(call, session.ttl_ms);
     call->passes_quotas = true; /* they have been checked */
-    const struct hf_id *store = call->service->store_id;
-    const uint64_t *made_ms = call->service->store_made_ms;
-    char store_id[2 * sizeof store->bytes + 1] = "";
-    if (store != NULL)
-        hf_hex_encode(store->bytes, sizeof store->bytes, store_id);
     hf_call_commit(
         call, status,
-        json_pack("{s:s, s:I, s:s, s:I}", "session", sid, "ttl_ms", ttl, "store_id", store_id,
-                  "store_made_ms", (json_int_t)(made_ms != NULL ? *made_ms : 0)));
+        hf_store_json_add(call->service, json_pack("{s:s, s:I}", "session", sid, "ttl_ms", ttl)));
 }
 
 bool hf_call_session_of_path(struct hf_call *call)

@@ -68,6 +68,8 @@ const struct hf_route hf_routes[] = {
      hf_handler_counter_reserve},
     {"POST", CLUSTER "/jobs/{job}/counter/raise", NULL, HF_NEED_WRITE, WRITE | BODY,
      hf_handler_counter_raise},
+    {"POST", CLUSTER "/jobs/{job}/origin", NULL, HF_NEED_WRITE, WRITE | BODY | ROUTINE,
+     hf_handler_origin_put},
 /* clang-format off */
 #define RESULTS(kind) \
     {"GET", CLUSTER "/" kind, kind, HF_NEED_READ, READ, hf_handler_result_list}, \

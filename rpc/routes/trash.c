@@ -414,6 +414,7 @@ static void contents_add(void *arg, const struct hf_trash_payload *payload)
                             reason[0] != '\0' ? reason : NULL, "checkpoints", checkpoints);
     hf_failsafe_json_add(contents->service, contents->ks, contents->cluster_path, &payload->info,
                          job);
+    hf_origin_json_add(contents->ks, payload->data, job);
     json_array_append_new(contents->jobs, job);
 }
 

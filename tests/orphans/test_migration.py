@@ -665,7 +665,7 @@ class Migration(World):
     def test_an_import_that_ends_before_any_of_its_writes_is_undone_completely(self):
         self.put("kubernetes")
         archive = self.export("kubernetes", "--with-files")
-        for number, write in enumerate(("/counter/raise", "/checkpoints", "/checkpoints", "/graphs/" + self.job)):
+        for number, write in enumerate(("/counter/raise", "/checkpoints", "/checkpoints", "/origin", "/graphs/" + self.job)):
             with self.subTest(write=write, number=number):
                 there, sessions, writes = f"there-{number}", [], []
 
@@ -674,7 +674,7 @@ class Migration(World):
                         sessions.append(json.loads(body)["session"])
                     elif method != "GET" and self.job in path:
                         writes.append(path)
-                        if len(writes) == (1, 2, 3, 5)[number]:
+                        if len(writes) == (1, 2, 3, 5, 6)[number]:
                             self.daemon().call("DELETE", f"/v1/clusters/default/{there}/sessions/{sessions[0]}")
                     return body
                 more = ["--storage-dir", f"file:{self.scratch}/{there}", "--rewrite", f"file:{self.scratch}/checkpoints=file:{self.scratch}/c-{there}"]
@@ -685,6 +685,11 @@ class Migration(World):
                 self.assertEqual(self.files_of(there, f"c-{there}"), [])
                 self.assertEqual(self.daemon().call("GET", "/v1/trash")[1]["trash"], [])
                 self.assertTrue(self.plan.exists() and (self.folder / "chk-6" / "state").exists())
+
+    def test_an_imported_job_is_marked_for_the_check_of_its_result(self):
+        self.put("kubernetes")
+        self.cli(*self.way(self.export("kubernetes"), "holdfast", cluster="marked"))
+        self.assertEqual(self.daemon().call("GET", f"/v1/clusters/default/marked/jobs/{self.job}/checkpoints")[1]["origin"], {"imported": True})
 
     def test_a_jobmanager_that_comes_meanwhile_waits_and_finds_all(self):
         self.put("kubernetes")

@@ -103,6 +103,7 @@ class OpenApi(unittest.TestCase):
               "properties": {"type": "CHECKPOINT", "discard_on": ["subsumed"]}}),
             ("GET", base + "/jobs/{job}/checkpoints", None), ("GET", base + "/jobs", None), ("GET", base + "/jobs/{job}", None),
             ("POST", base + "/jobs/{job}/counter/reserve", {"count": 1}), ("POST", base + "/jobs/{job}/counter/raise", {"to": 9}),
+            ("POST", base + "/jobs/{job}/origin", {"imported": True}),
             ("POST", base + "/jobs/{job}/discards/done", {"ids": []}), ("GET", base, None), ("GET", "/v1/clusters", None),
             ("GET", "/v1/leaders", None), ("GET", "/v1/status", None), ("GET", "/healthz", None), ("GET", "/readyz", None),
             ("GET", "/v1/jobs", None), ("GET", "/v1/jobs/summary", None), ("DELETE", base + "/jobs/{job}", None), ("GET", "/v1/trash", None),

@@ -15,6 +15,33 @@ static enum hf_status get(void *arg, const char *path, json_t **out, struct hf_e
     return HF_OK;
 }
 
+static enum hf_status get_described(void *arg, const char *path, json_t **out, struct hf_error *err)
+{
+    const enum hf_status status = get(arg, path, out, err);
+
+    if (status == HF_OK && strstr(path, "/checkpoints") != NULL) {
+        json_object_set_new(*out, "store_id", json_string("33333333333333333333333333333333"));
+        json_object_set_new(*out, "store_made_ms", json_integer(2000));
+    } else if (status == HF_OK) {
+        json_object_set_new(*out, "storage_dir", json_string("/ha"));
+        json_object_set_new(*out, "cluster", json_string("b"));
+    }
+    return status;
+}
+
+Test(newer_state, a_jobmanagers_token_needs_no_status)
+{
+    enum hf_status failure = HF_FORBIDDEN;
+    const struct hf_daemon_api api = {.get = get_described, .arg = &failure};
+    struct hf_job_recovery job = {0};
+    struct hf_error err = {0};
+
+    cr_assert_eq(hf_daemon_job_recovery(api, "/v1/clusters/a/b", "job", &job, &err), HF_OK);
+    cr_assert_null(job.newer_state_failure);
+    cr_assert_str_eq(job.objects_dir, "/ha/b/checkpoints_job");
+    hf_job_recovery_release(&job);
+}
+
 Test(newer_state, an_unreadable_status_is_not_checked)
 {
     enum hf_status failures[] = {HF_FORBIDDEN, HF_UNAVAILABLE};

@@ -539,6 +539,7 @@ static const struct row checkpoint_rows[] = {
     {ROUTE("POST", "/jobs/{job}/counter/reserve", "/jobs/" J "/counter/reserve {\"count\":8}"),
      {0}},
     {ROUTE("POST", "/jobs/{job}/counter/raise", "/jobs/" J "/counter/raise {\"to\":100}"), {0}},
+    {ROUTE("POST", "/jobs/{job}/origin", "/jobs/" J "/origin {\"imported\":true}"), {0}},
 };
 
 #define RESULTS(kind)                                                                         \

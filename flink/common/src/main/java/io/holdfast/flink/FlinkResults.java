@@ -12,11 +12,13 @@ import java.io.IOException;
  * ended. The JobManager's configuration has the location, and Flink itself would not recover a job with a dirty result there.
  */
 final class FlinkResults {
+    private static final String OPTION = "-result-store.storage-path";
+
     private FlinkResults() {}
 
     /** Null: the job can be recovered. A job that has completed a checkpoint on the plugin is not the ended one. */
     static String whyJobHasEnded(Cluster cluster, String job, JsonNode listed) throws IOException {
-        boolean isImported = false;
+        boolean isImported = isImported(listed);
         for (JsonNode entry : listed.path("checkpoints")) {
             CheckpointObjects.Name object = CheckpointObjects.nameOf(entry);
             if (object != null && object.token != 0) {
@@ -27,21 +29,38 @@ final class FlinkResults {
         return why(cluster, "job", job, isImported);
     }
 
+    private static boolean isImported(JsonNode listed) {
+        return listed.path("origin").path("imported").asBoolean();
+    }
+
     /** Null: the application can be recovered. A fixed ID can be reused, so the only application of a cluster runs if it has a job. */
     static String whyApplicationHasEnded(Cluster cluster, String application) throws IOException {
-        String why = why(cluster, "application", application, false);
+        String why = why(cluster, "application", application, !directory(cluster, "application").isBlank() && !hasStartedJob(cluster));
         return why != null && cluster.isApplication() && !cluster.read(cluster.path + "/graphs").path("graphs").isEmpty() ? null : why;
     }
 
+    /** An application has no origin. If the cluster has only imported jobs, or none, it counts as imported. */
+    private static boolean hasStartedJob(Cluster cluster) throws IOException {
+        for (JsonNode graph : cluster.read(cluster.path + "/graphs").path("graphs")) {
+            if (!isImported(cluster.read(cluster.path + "/jobs/" + graph.path("id").asText() + "/checkpoints"))) {
+                return true;
+            }
+        }
+        return false;
+    }
+
+    private static String directory(Cluster cluster, String kind) {
+        return cluster.configuration.get(ConfigOptions.key(kind + OPTION).stringType().defaultValue(""));
+    }
+
     private static String why(Cluster cluster, String kind, String id, boolean isImported) throws IOException {
-        String key = kind + "-result-store.storage-path";
-        String directory = cluster.configuration.get(ConfigOptions.key(key).stringType().defaultValue(""));
+        String directory = directory(cluster, kind);
         if (directory.isBlank()) {
             return null;
         }
         /* The plugin stores nothing there, so any other location may be out of use. */
         String waiver = isImported || isInStorageDir(cluster, directory) ? "remove that option" : null;
-        return StorageCheck.run(key, kind + " " + id + " has ended", waiver, () -> {
+        return StorageCheck.run(kind + OPTION, kind + " " + id + " has ended", waiver, () -> {
             Path file = new Path(directory, id + "_DIRTY.json");
             return !StateFiles.exists(file) ? null : kind + " " + id + " has ended on Flink's own HA, and would run again. "
                     + remedy(cluster, kind, id) + ". To run it again, delete its result " + file;

@@ -359,9 +359,13 @@ public final class Recovery {
     String whyNotRecoverable(String id) throws IOException {
         JobState job = job(JobID.fromHexString(id));
         JobState.Seen seen = new JobState.Seen(job.list());
+        cluster.submissions.noteOrigin(id, seen.listed);
         String why = FlinkResults.whyJobHasEnded(cluster, id, seen.listed);
         if (why == null) {
             why = MissingJobCheck.whyNotRecoverable(cluster, id, seen.listed);
+        }
+        if (why == null) {
+            why = OutdatedBackup.whyRecordIsMissing(cluster, id, seen.listed);
         }
         if (why == null) {
             why = OutdatedBackup.whyNotRecoverable(job, seen.listed);

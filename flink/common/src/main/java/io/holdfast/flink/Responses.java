@@ -43,7 +43,7 @@ final class Responses {
         expect("POST", "/jobs/[^/]+/counter/raise", "next_id");
         expect("POST", "/jobs/[^/]+/discards/done", "struck");
         expect("POST", "/jobs/[^/]+/checkpoints", "subsumed");
-        expect("POST", "/.*/(quarantine|clean)", "revision");
+        expect("POST", "/.*/(quarantine|clean|origin)", "revision");
         expect("PUT", "/.*", "revision");
         expect("DELETE", "/sessions/[^/]+", "ended");
         expect("DELETE", "(/.*)?", "removed");

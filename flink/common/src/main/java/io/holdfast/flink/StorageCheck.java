@@ -38,8 +38,8 @@ final class StorageCheck {
             try {
                 return search.run();
             } catch (IOException | RuntimeException e) {
-                boolean isLast = attempt == PAUSES_MS.length;
-                if (e instanceof UnsupportedFileSystemSchemeException || (isLast && waiver == null)) {
+                boolean isLast = attempt == PAUSES_MS.length || e instanceof UnsupportedFileSystemSchemeException;
+                if (isLast && waiver == null) {
                     LOG.warn("Holdfast: {} was not checked, so it is unknown whether {}: {}", option, question, e.toString());
                     return null;
                 }

@@ -4,6 +4,7 @@ import org.apache.flink.core.fs.FileStatus;
 import org.apache.flink.core.fs.FileSystem;
 import org.apache.flink.core.fs.Path;
 import org.apache.flink.runtime.highavailability.HighAvailabilityServicesUtils;
+import org.apache.flink.shaded.jackson2.com.fasterxml.jackson.databind.JsonNode;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -14,6 +15,7 @@ import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
+import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
@@ -26,6 +28,8 @@ import java.util.stream.Collectors;
  * Writes a submission record for each job: a small file that shows the job's metadata store and its restore path to a cleanup that
  * does not read that store. With Flink's own HA, the job graph on the storage shows the same. The record is beside the job's JARs,
  * so Flink deletes it when the job ends, unless another store has a record there too.
+ *
+ * <p>The daemon then stores the record's store as the job's origin. After a restore, a missing record shows that the job has ended.
  *
  * <p>Flink deletes all HA data of a job whose submission fails, so a failed write is only logged and repeated.
  */
@@ -41,6 +45,8 @@ final class SubmissionRecords {
     private final ExecutorService writers = Cluster.pool(THREADS, Cluster.threads("holdfast-submission-records"));
     /** The latest write of each job, until it has finished. */
     private final Map<String, Write> pending = new ConcurrentHashMap<>();
+    /** Jobs that are about to be recovered, and whose origin is already the current store. */
+    private final Set<String> withOwnOrigin = ConcurrentHashMap.newKeySet();
     /** "": the daemon is too old to report it. */
     private volatile String storeId = "";
 
@@ -61,6 +67,15 @@ final class SubmissionRecords {
             }
         } catch (InterruptedException e) {
             Thread.currentThread().interrupt();
+        }
+    }
+
+    /** Call before {@link #recovered}, with the daemon's list of the job's checkpoints. Saves a write. */
+    void noteOrigin(String job, JsonNode listed) {
+        if (storeId.equals(listed.path("origin").path("store_id").asText())) {
+            withOwnOrigin.add(job);
+        } else {
+            withOwnOrigin.remove(job);
         }
     }
 
@@ -112,6 +127,19 @@ final class SubmissionRecords {
 
     boolean hasOwn(String job) throws IOException {
         return StateFiles.list(blobs("/job_" + job)).stream().anyMatch(each -> each.getPath().getName().startsWith(PREFIX + storeId + "-"));
+    }
+
+    /** Whether the job last ran on another store. */
+    boolean hasOtherOrigin(JsonNode listed) {
+        return listed.path("origin").has("store_id") && !listed.path("origin").path("store_id").asText().equals(storeId);
+    }
+
+    /** The daemon writes its own record for such a job only while the origin's record exists. */
+    boolean hasOwnOrOrigins(String job, JsonNode listed) throws IOException {
+        String origins = PREFIX + listed.path("origin").path("store_id").asText() + "-";
+        return StateFiles.list(blobs("/job_" + job)).stream()
+                .map(each -> each.getPath().getName())
+                .anyMatch(name -> name.startsWith(origins) || name.startsWith(PREFIX + storeId + "-"));
     }
 
     /** The path of the first of these blobs that the job's directory lacks, or null. */
@@ -166,9 +194,12 @@ final class SubmissionRecords {
         private final String job;
         private final Leadership fence;
         private final byte[] content;
+        private final String store;
         private final String prefix;
         /** False for a submission, whose time a cleanup reads from the file. */
         private final boolean mayExist;
+        private final boolean hasOrigin;
+        private boolean isWritten;
         private long pauseMs;
 
         Write(String job, Leadership fence, byte[] content, boolean mayExist) {
@@ -176,7 +207,9 @@ final class SubmissionRecords {
             this.fence = fence;
             this.content = content;
             this.mayExist = mayExist;
-            this.prefix = String.format("%s%s-%08x-", PREFIX, storeId, Arrays.hashCode(content));
+            this.hasOrigin = withOwnOrigin.remove(job) && mayExist;
+            this.store = storeId;
+            this.prefix = String.format("%s%s-%08x-", PREFIX, store, Arrays.hashCode(content));
             this.directory = blobs("/job_" + job);
         }
 
@@ -187,12 +220,19 @@ final class SubmissionRecords {
         @Override
         public void run() {
             try {
-                if (isCurrent()) {
+                if (!isWritten && isCurrent()) {
                     replaceRecords();
+                    isWritten = true;
+                }
+                attempted.countDown();
+                if (isWritten && !hasOrigin && isCurrent()) {
+                    storeOrigin();
                 }
                 pending.remove(job, this);
             } catch (IOException | RuntimeException e) {
-                if (pauseMs == 0) {
+                if (isWritten) {
+                    LOG.debug("Holdfast: the origin of job {} was not stored, and the write is repeated", job, e);
+                } else if (pauseMs == 0) {
                     LOG.warn("Holdfast: the submission record of job {} cannot be written to {}, and the write is repeated. Until it "
                             + "succeeds, only cleanups that read this daemon keep the job's restore path: {}", job, directory, e.toString());
                 }
@@ -200,6 +240,19 @@ final class SubmissionRecords {
                 CompletableFuture.delayedExecutor(pauseMs, TimeUnit.MILLISECONDS, writers).execute(this);
             } finally {
                 attempted.countDown();
+            }
+        }
+
+        private void storeOrigin() throws IOException {
+            try {
+                cluster.write(
+                        new Client.Call("POST", cluster.path + "/jobs/" + job + "/origin").json(Client.object().put("store_id", store)).fenced(fence),
+                        cluster.commitTimeout, "origin of job " + job);
+            } catch (HoldfastException e) {
+                /* The job has ended, or the daemon is too old. */
+                if (!e.is("NOT_FOUND")) {
+                    throw e;
+                }
             }
         }
 

@@ -51,6 +51,7 @@ final class FakeDaemon implements AutoCloseable {
         final TreeMap<Long, ObjectNode> checkpoints = new TreeMap<>();
         final TreeMap<Long, ObjectNode> discards = new TreeMap<>();
         long next = 1;
+        JsonNode origin;
     }
 
     private static final class Payload {
@@ -232,6 +233,16 @@ final class FakeDaemon implements AutoCloseable {
 
     synchronized void setObject(String job, long id, String object) {
         ((ObjectNode) jobs.get(job).checkpoints.get(id).get("properties")).put("object", object);
+    }
+
+    /** The ID of the store in the job's origin, or "". */
+    synchronized String origin(String job) {
+        JsonNode origin = jobs.getOrDefault(job, new Job()).origin;
+        return origin == null ? "" : origin.path("store_id").asText();
+    }
+
+    synchronized void markImported(String job) {
+        jobs.computeIfAbsent(job, id -> new Job()).origin = JSON.createObjectNode().put("imported", true);
     }
 
     synchronized List<Long> checkpoints(String job) {
@@ -698,9 +709,14 @@ final class FakeDaemon implements AutoCloseable {
             payloads.getOrDefault("graphs", new HashMap<>()).remove(part[3]);
             return;
         }
-        Job job = jobs.computeIfAbsent(part[3], id -> new Job());
         String rest = String.join("/", java.util.Arrays.copyOfRange(part, 4, part.length));
-        if (rest.equals("counter/reserve")) {
+        if (rest.equals("origin") && !hasPayload("graphs", part[3])) {
+            throw new Refused(404, "NOT_FOUND");
+        }
+        Job job = jobs.computeIfAbsent(part[3], id -> new Job());
+        if (rest.equals("origin")) {
+            job.origin = json;
+        } else if (rest.equals("counter/reserve")) {
             reserve(job, json.path("count").asLong(), out);
         } else if (rest.equals("counter/raise")) {
             job.next = Math.max(job.next, json.path("to").asLong());
@@ -719,7 +735,7 @@ final class FakeDaemon implements AutoCloseable {
             out.put("removed", job.checkpoints.size());
             job.checkpoints.clear();
         } else {
-            out.put("next_id", job.next).put("revision", revision);
+            out.put("next_id", job.next).put("revision", revision).set("origin", job.origin);
             ArrayNode list = out.putArray("checkpoints");
             job.checkpoints.values().forEach(list::add);
             ArrayNode discards = out.putArray("discards");

@@ -71,6 +71,32 @@ class FlinkResultsTest extends Leading {
     }
 
     @Test
+    void an_imported_job_waits_for_an_inaccessible_result_store_until_its_first_start() throws Exception {
+        String[] inaccessible = {"job-result-store.storage-path", "no-such-scheme://bucket/results"};
+        ended("graphs");
+        Await.until("the job's origin", () -> !daemon.origin(NAME).isEmpty());
+        daemon.markImported(NAME);
+        leadAgain(inaccessible);
+        assertEquals(List.of(), recover("graphs"));
+        assertTrue(daemon.quarantined("graphs", NAME).contains("remove that option"));
+        leadAgain();
+        assertEquals(List.of(NAME), recover("graphs"));
+        new PayloadStore<>(cluster, "graphs").getAndLock(NAME).retrieveState();
+        Await.until("the job's origin", () -> !daemon.origin(NAME).isEmpty());
+        leadAgain(inaccessible);
+        assertEquals(List.of(NAME), recover("graphs"));
+    }
+
+    @Test
+    void an_application_waits_for_an_inaccessible_result_store_unless_a_job_has_started() throws Exception {
+        ended("applications");
+        leadAgain("application-result-store.storage-path", "no-such-scheme://bucket/results");
+        assertEquals(List.of(), recover("applications"));
+        new PayloadStore<JobGraph>(cluster, "graphs").addAndLock(NAME, new JobGraph(JOB, "job"));
+        assertEquals(List.of(NAME), recover("applications"));
+    }
+
+    @Test
     void an_application_with_a_dirty_result_runs_only_if_it_has_a_job() throws Exception {
         ended("applications");
         leadAgain("application-result-store.storage-path", results.toUri().toString());

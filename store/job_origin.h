@@ -1,0 +1,23 @@
+/* store/job_origin.h: where a job last ran. That decides which file shows that the job has ended
+ * without this store's knowledge: a missing submission record, or a result on Flink's own HA. */
+#ifndef HF_STORE_JOB_ORIGIN_H
+#define HF_STORE_JOB_ORIGIN_H
+
+#include "store/catalog.h"
+
+struct hf_job_origin {
+    /* The store whose submission record the plugin has last written for the job. "": the job was
+     * imported from Flink's own HA, and has not started since. */
+    char store_id[HF_JOB_ID_SIZE];
+};
+
+/* `data` is the prefix of the job's "/checkpoints/…". False: the origin is unknown. */
+bool hf_job_origin_get(struct hf_keyspace ks, const char *data, struct hf_job_origin *out);
+
+/* An import precedes the job graph, and replaces no origin. Any other origin requires the graph. */
+HF_MUST_USE enum hf_status hf_catalog_origin_put(struct hf_edit e, const char *job,
+                                                 const struct hf_job_origin *origin);
+/* Call when the job graph is deleted. */
+void hf_job_origin_drop(struct hf_edit e, const char *job);
+
+#endif
