@@ -284,6 +284,11 @@ public final class Cluster {
         }
     }
 
+    /** Whether the job or application has ended, and its cleanup has not. */
+    boolean hasDirtyResult(String kind, String id) throws IOException {
+        return find(path + "/" + kind + "/" + id, commitTimeout).path("state").asText().equals("dirty");
+    }
+
     /** Deletes a job's HA data, or with "" the cluster's. Without the leadership there is nothing we may delete. */
     Http.Answer cleanUp(String below) throws IOException {
         return write(

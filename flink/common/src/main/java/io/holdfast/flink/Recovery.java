@@ -41,6 +41,8 @@ public final class Recovery {
 
     private final Cluster cluster;
     private final Map<JobID, JobState> jobs = new HashMap<>();
+    /** The leadership, or null, under which each unfinished cleanup began. */
+    private final Map<JobID, Leadership> cleanups = new HashMap<>();
     private final Set<String> kept = ConcurrentHashMap.newKeySet();
     private final Readers ahead = new Readers(Readers.MOST);
     /** Softly: Flink need not ask for it. */
@@ -427,6 +429,9 @@ public final class Recovery {
      * job: the discards that are still on the daemon's list outlive the job's data, and the daemon finishes them.
      */
     public void cleanUp(JobID id) throws Exception {
+        if (isOvertaken(id)) {
+            return;
+        }
         JobState job;
         synchronized (this) {
             if (kept.contains(id.toHexString())) {
@@ -435,6 +440,9 @@ public final class Recovery {
                 return;
             }
             job = jobs.get(id);
+            if (!cleanups.containsKey(id)) {
+                cleanups.put(id, cluster.leadership());
+            }
         }
         if (job != null && !job.discards.await(LAST_DELETIONS)) {
             LOG.warn("Holdfast: files of job {} are still being deleted after {} s; holdfastd deletes any that remain",
@@ -451,7 +459,25 @@ public final class Recovery {
         cluster.marker.jobEnded(id, fence);
         synchronized (this) {
             jobs.remove(id, job);
+            cleanups.remove(id);
         }
+    }
+
+    /** Flink repeats a cleanup until this process leads again. Another leader may have finished it, and accepted a job with that ID. */
+    private boolean isOvertaken(JobID id) throws IOException {
+        Leadership now = cluster.leadership();
+        synchronized (this) {
+            if (now == null || !cleanups.containsKey(id) || now.same(cleanups.get(id))) {
+                return false;
+            }
+        }
+        if (cluster.hasDirtyResult("results", id.toHexString())) {
+            return false;
+        }
+        synchronized (this) {
+            cleanups.remove(id);
+        }
+        return true;
     }
 
     /**

@@ -18,6 +18,7 @@ import org.apache.flink.runtime.checkpoint.CheckpointRetentionPolicy;
 import org.apache.flink.runtime.checkpoint.CheckpointsCleaner;
 import org.apache.flink.runtime.checkpoint.CompletedCheckpoint;
 import org.apache.flink.runtime.checkpoint.CompletedCheckpointStore;
+import org.apache.flink.runtime.jobgraph.JobGraph;
 import org.apache.flink.runtime.persistence.PossibleInconsistentStateException;
 import org.apache.flink.runtime.persistence.StateHandleStore;
 import org.apache.flink.runtime.state.SharedStateRegistryImpl;
@@ -162,6 +163,34 @@ class FaultTest extends Leading {
         assertTrue(assertThrows(HoldfastException.class, () -> add(old, 1)).is("FENCED"));
         assertEquals("grant", events.told.get(events.told.size() - 1), "the new leadership is not touched");
         add(store(), 2);
+    }
+
+    @Test
+    void cleanup_of_an_earlier_leadership_ends_and_removes_only_the_graph_of_an_ended_job() throws Exception {
+        String name = JOB.toHexString();
+        PayloadStore<JobGraph> old = new PayloadStore<>(cluster, "graphs");
+        old.addAndLock(name, new JobGraph(JOB, "job"));
+        daemon.bounce();
+        events.expect("grant", "revoke", "grant");
+        assertTrue(old.releaseAndTryRemove(name) && daemon.hasPayload("graphs", name));
+        daemon.putResult(name, "{}");
+        assertTrue(old.releaseAndTryRemove(name) && !daemon.hasPayload("graphs", name));
+    }
+
+    @Test
+    void repeated_cleanup_of_an_earlier_leadership_spares_a_later_job_with_its_id() throws Exception {
+        add(store(), 1);
+        for (boolean hasEnded : new boolean[] {false, true}) {
+            daemon.fault(Fault.FENCED, "DELETE /v1/clusters/default/test/jobs", 1);
+            Leadership before = cluster.leadership();
+            assertThrows(HoldfastException.class, () -> cluster.recovery.cleanUp(JOB));
+            Await.until("a new leadership", () -> cluster.leadership() != null && !before.same(cluster.leadership()));
+            if (hasEnded) {
+                daemon.putResult(JOB.toHexString(), "{}");
+            }
+            cluster.recovery.cleanUp(JOB);
+            assertEquals(hasEnded ? List.of() : List.of(1L), daemon.checkpoints(JOB.toHexString()));
+        }
     }
 
     @Test
