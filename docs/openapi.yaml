@@ -923,6 +923,7 @@ paths:
                     type: object
                     properties:
                       store_id: {type: string}
+                      run: {type: string}
                       imported: {type: boolean}
                   of_former_owners:
                     type: array

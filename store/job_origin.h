@@ -1,18 +1,20 @@
 /* store/job_origin.h: where a job last ran. That decides which file shows that the job has ended
- * without this store's knowledge: a missing submission record, or a result on Flink's own HA. */
+ * without this store's knowledge: a missing run file, or a result on Flink's own HA. */
 #ifndef HF_STORE_JOB_ORIGIN_H
 #define HF_STORE_JOB_ORIGIN_H
 
 #include "store/catalog.h"
 
+/* Both are "" if the job was imported from Flink's own HA, and has not started since. */
 struct hf_job_origin {
-    /* The store whose submission record the plugin has last written for the job. "": the job was
-     * imported from Flink's own HA, and has not started since. */
     char store_id[HF_JOB_ID_SIZE];
+    char run[HF_JOB_ID_SIZE]; /* the ID in the name of the run file */
 };
 
-/* `data` is the prefix of the job's "/checkpoints/…". False: the origin is unknown. */
-bool hf_job_origin_get(struct hf_keyspace ks, const char *data, struct hf_job_origin *out);
+/* `data` is the prefix of the job's "/checkpoints/…". False: the origin is unknown, or its run file
+ * was not written to `storage_dir`, the cluster's current one. */
+bool hf_job_origin_get(struct hf_keyspace ks, const char *data, const char *storage_dir,
+                       struct hf_job_origin *out);
 
 /* An import precedes the job graph, and replaces no origin. Any other origin requires the graph. */
 HF_MUST_USE enum hf_status hf_catalog_origin_put(struct hf_edit e, const char *job,

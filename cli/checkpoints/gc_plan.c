@@ -325,7 +325,7 @@ static void warn_of_leftovers(const struct hf_gc_cli_plan *p)
             "command with --ha-folder %s",
             encoded);
     else if (ended_store != NULL && count[HF_GC_HA_ENDED_STORE] == 0 &&
-             count[HF_GC_HA_LACKING] == 0 && count[HF_GC_HA_NOT_STARTED] == 0)
+             count[HF_GC_HA_LACKING] == 0)
         hf_cli_warn("the directory has no submission record of the store %s", ended_store);
     if (count[HF_GC_HA_LACKING] > 0)
         hf_cli_warn(
@@ -338,12 +338,6 @@ static void warn_of_leftovers(const struct hf_gc_cli_plan *p)
             "--ended-cluster ID for a cluster that has ended. If no other HA service uses the "
             "directory, --sole gives up all of them, at the latest 30 days after a restore",
             count[HF_GC_HA_LACKING]);
-    if (count[HF_GC_HA_NOT_STARTED] > 0)
-        hf_cli_warn("%" PRIu64
-                    " record(s) are kept because their jobs would count as ended without "
-                    "them (HA_NOT_STARTED). Repeat the command when those jobs have started on the "
-                    "new store, or add --ended-cluster ID for a cluster that has ended",
-                    count[HF_GC_HA_NOT_STARTED]);
     if (count[HF_GC_HA_GAP] > 0 && has_declaration)
         hf_cli_warn(
             "%" PRIu64

@@ -91,8 +91,6 @@ static bool job_read(struct hf_keyspace ks, const struct hf_cluster_ref *set, co
             out->checkpoint[0] = '\0';
     }
     out->has_object = out->checkpoint[0] != '\0' && has_object(checkpoint.properties);
-    if (!hf_job_origin_get(ks, data, &out->origin))
-        out->origin.store_id[0] = '\0';
     return exists;
 }
 

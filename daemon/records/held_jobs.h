@@ -9,7 +9,6 @@
 
 #include "daemon/verify/stored_jobs.h"
 #include "gc/files.h"
-#include "store/job_origin.h"
 
 struct hf_held_job {
     /* blob is "": the job has only checkpoints, or is an application. */
@@ -20,8 +19,7 @@ struct hf_held_job {
     char checkpoint[HF_GC_FILES_PATH_MAX];
     /* The job's directory in the checkpoint directory that its cluster has registered, or "". */
     char expected_home[HF_GC_FILES_PATH_MAX];
-    struct hf_job_origin origin; /* "" also if it is unknown */
-    uint64_t registered_ms;      /* of its cluster */
+    uint64_t registered_ms; /* of its cluster */
     bool is_application;
     /* The newest checkpoint has a checkpoint object. */
     bool has_object;

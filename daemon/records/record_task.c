@@ -13,7 +13,6 @@ void hf_record_order_wire(struct hf_wire *w, struct hf_record_order *order)
     hf_wire_borrowed(w, &order->job.directory);
     hf_wire_borrowed(w, &order->job.store_id);
     HF_WIRE(w, order->job.creation);
-    hf_wire_borrowed(w, &order->job.origin_store);
     hf_wire_borrowed(w, &order->cluster);
     hf_wire_bytes(w, &order->graph);
     hf_wire_borrowed(w, &order->checkpoint);
@@ -55,10 +54,9 @@ static enum hf_status records_write(const struct hf_record_order *order,
         return hf_error_set(&result->error, HF_NO_MEMORY, "out of memory");
     job.restore_path = restore_path;
     first.status = hf_record_files_write(&job, &result->outcome, &first);
-    job.origin_store = NULL;
-    result->needs_fallback =
-        (first.status != HF_OK || result->outcome.is_alone || result->outcome.has_ended) &&
-        job.creation != HF_RECORD_BESIDE_FILES && !HF_MUTANT(records_have_no_fallback);
+    result->needs_fallback = (first.status != HF_OK || result->outcome.is_alone) &&
+                             job.creation != HF_RECORD_BESIDE_FILES &&
+                             !HF_MUTANT(records_have_no_fallback);
     const bool is_exposed = first.status != HF_OK && has_ha_files(order);
     if (result->needs_fallback)
         second.status =

@@ -267,10 +267,6 @@ static void order_send(struct hf_run *run, struct hf_bytes graph)
     hf_cluster_ref_names(cluster.path, ns, name, sizeof ns);
     order.cluster = cluster.path;
     hf_hex_encode(service->store_id->bytes, sizeof service->store_id->bytes, store_id);
-    /* A record of this store would hide that the job has ended since a backup. */
-    const bool may_have_ended =
-        !attempt->held.has_object && strcmp(attempt->held.origin.store_id, store_id) != 0;
-    order.job.origin_store = may_have_ended ? attempt->held.origin.store_id : "";
     for (size_t i = 0; i < HF_COUNT_OF(job->fallbacks); i++)
         hf_text_copy(order.fallback.at[i], sizeof order.fallback.at[i],
                      hf_text_or(job->fallbacks[i], ""));

@@ -163,11 +163,12 @@ void hf_stored_job_seek_newer_state(struct hf_service *service, const char *clus
         service->store_made_ms == NULL || hf_leader_get(ks, cluster, &leader) ||
         !hf_cluster_get(ks, &ref, &info) || !hf_cluster_ref_names(cluster, ns, name, sizeof ns))
         return;
+    hf_hex_encode(service->store_id->bytes, sizeof service->store_id->bytes, search.store_id);
     search.has_other_entries = job->count == 0 && has_other_entries(ks, cluster, job->recovery.job);
     snprintf(data, sizeof data, "%s/jobs/%.32s", ref.path, job->recovery.job);
-    if (hf_job_origin_get(ks, data, &origin))
-        memcpy(search.origin_store, origin.store_id, sizeof search.origin_store);
-    hf_hex_encode(service->store_id->bytes, sizeof service->store_id->bytes, search.store_id);
+    if (hf_job_origin_get(ks, data, info.storage_dir, &origin) &&
+        strcmp(origin.store_id, search.store_id) != 0)
+        memcpy(search.foreign_run, origin.run, sizeof search.foreign_run);
     search.store.made_ms = *service->store_made_ms;
     if (job->count > 0)
         hf_newer_state_set_checkpoint(&search, hf_text_or(job->recovery.object, ""),

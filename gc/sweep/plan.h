@@ -98,7 +98,6 @@ enum hf_gc_verdict { HF_GC_KEEP, HF_GC_DELETE, HF_GC_UNCERTAIN };
     X(HA_IMPORTED, UNCERTAIN, "an import may have moved its cluster to another HA service")        \
     X(HA_OTHER_JOB, UNCERTAIN, "its directory has a job of an HA service that was not read")       \
     X(HA_LACKING, UNCERTAIN, "the store that is out of use may have had later state of its job")   \
-    X(HA_NOT_STARTED, UNCERTAIN, "the only record of a job that has not started on the new store") \
     X(HA_NO_OBJECTS, UNCERTAIN, "no daemon that lists checkpoint objects was read")                \
     X(HA_NO_JOB, UNCERTAIN, "belongs to no job, but its cluster may be running")                   \
     X(HA_LEFT, DELETE, "not referenced by HA metadata")                                            \

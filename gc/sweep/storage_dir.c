@@ -61,8 +61,6 @@ struct hf_storage_dir {
      * a store that was read is known to have had the job. */
     struct hf_newest_times ended_records;
     struct hf_newest_times known_runs;
-    /* With settings.ended_store: not 0 if the job has a record of a store that was read. */
-    struct hf_newest_times own_records;
     /* With settings.ended_store: the times of a job's newest referenced checkpoint object, and of its newest other one. */
     struct hf_newest_times listed_state;
     struct hf_newest_times unlisted_state;
@@ -146,7 +144,6 @@ void hf_storage_dir_free(struct hf_storage_dir *dir)
     hf_gc_refs_release(&dir->with_unread_fallback);
     hf_newest_times_release(&dir->ended_records);
     hf_newest_times_release(&dir->known_runs);
-    hf_newest_times_release(&dir->own_records);
     hf_newest_times_release(&dir->listed_state);
     hf_newest_times_release(&dir->unlisted_state);
     hf_gc_refs_release(&dir->known_paths);
@@ -684,17 +681,6 @@ const struct hf_storage_dir_settings *hf_storage_dir_settings_of(const struct hf
     return &dir->settings;
 }
 
-static enum hf_status note_record(struct hf_storage_dir *dir, const struct place *place,
-                                  enum hf_submission_record record, uint64_t ms)
-{
-    if (record != HF_OWN_RECORD)
-        return job_time_raise(&dir->ended_records, place->cluster, place->id,
-                              ms != 0 ? ms : UINT64_MAX);
-    const enum hf_status status = job_time_raise(&dir->own_records, place->cluster, place->id, 1);
-    return status == HF_OK ? job_time_raise(&dir->known_runs, place->cluster, place->id, ms)
-                           : status;
-}
-
 enum hf_status hf_storage_dir_show(struct hf_storage_dir *dir, const struct hf_gc_file *file)
 {
     struct place place = place_find(dir, file);
@@ -706,7 +692,10 @@ enum hf_status hf_storage_dir_show(struct hf_storage_dir *dir, const struct hf_g
         return note_other_store(dir, &place);
     if (record != HF_NO_RECORD && dir->settings.ended_store != NULL && place.id.size > 0 &&
         !place.is_of_application)
-        return note_record(dir, &place, record, file->modified_ms);
+        return job_time_raise(
+            record == HF_OWN_RECORD ? &dir->known_runs : &dir->ended_records, place.cluster,
+            place.id,
+            file->modified_ms != 0 || record == HF_OWN_RECORD ? file->modified_ms : UINT64_MAX);
     if (!is_named(dir, &place))
         return HF_OK;
     if (place.is_imported && !HF_MUTANT(leftovers_trust_imported_objects))
@@ -920,18 +909,6 @@ static bool is_of_lacking_job(const struct hf_storage_dir *dir, const struct pla
            (dir->settings.stores.at[0][0] != '\0' || !hf_gc_refs_has(&dir->jobs, id));
 }
 
-/* Without a record or a checkpoint object, a job from a backup counts as ended, and does not start. */
-static bool is_only_sign_of_life(const struct hf_storage_dir *dir, const struct place *record)
-{
-    char id[HF_GC_FILES_PATH_MAX];
-
-    return !dir->settings.is_fallback && dir->settings.stores.at[0][0] != '\0' &&
-           !record->is_of_application && hf_gc_refs_has(&dir->jobs, record->id) &&
-           job_time(&dir->own_records, record->cluster, record->id) == 0 &&
-           job_time(&dir->listed_state, plain_id(record, id), record->id) == 0 &&
-           !is_ended(dir, record->cluster);
-}
-
 static bool is_kept_for_lacking_job(const struct hf_storage_dir *dir, const struct place *place,
                                     uint64_t modified_ms)
 {
@@ -951,7 +928,6 @@ enum hf_gc_reason hf_storage_dir_judge(const struct hf_storage_dir *dir,
     if (is_of_ended_store(dir, &place))
         return !s->looked                                                ? HF_GC_HA_NOT_READ
                : is_kept_for_lacking_job(dir, &place, file->modified_ms) ? HF_GC_HA_LACKING
-               : is_only_sign_of_life(dir, &place)                       ? HF_GC_HA_NOT_STARTED
                                                                          : HF_GC_HA_ENDED_STORE;
     /* A cluster in failsafe mode references the whole directory. */
     if (is_named(dir, &place) ||

@@ -29,7 +29,6 @@ struct listing {
     bool has_file;
     bool has_jar;
     bool has_other_store;
-    bool has_origin;
     /* The records of this store. */
     struct record *at;
     size_t count;
@@ -48,9 +47,6 @@ static enum hf_status on_entry(void *arg, const struct hf_gc_entry *entry)
         hf_submission_record_of(HF_BYTES_OF_STRING(entry->path), &stores);
     l->has_jar |= kind == HF_NO_RECORD && entry->kind == HF_GC_FILE;
     l->has_other_store |= kind == HF_FOREIGN_RECORD;
-    snprintf(stores.at[1], sizeof stores.at[1], "%s", hf_text_or(l->job->origin_store, ""));
-    l->has_origin |=
-        hf_submission_record_of(HF_BYTES_OF_STRING(entry->path), &stores) == HF_OWN_RECORD;
     if (kind != HF_OWN_RECORD || entry->kind != HF_GC_FILE || size >= sizeof record.name)
         return HF_OK;
     if (l->job->tag != NULL && strcmp(strrchr(entry->path, '-'), l->job->tag) != 0 &&
@@ -164,7 +160,8 @@ static bool may_create_directories(const struct listing *l)
             (st.st_uid == geteuid() && (st.st_gid == getegid() || (st.st_mode & S_IWGRP) == 0)));
 }
 
-static enum hf_status check_mount(const struct listing *l, struct hf_error *err)
+static enum hf_status check_missing_directory(const struct listing *l, bool *out_is_missing,
+                                              struct hf_error *err)
 {
     char cluster[HF_GC_FILES_PATH_MAX];
 
@@ -176,14 +173,6 @@ static enum hf_status check_mount(const struct listing *l, struct hf_error *err)
             err, HF_UNAVAILABLE,
             "%.300s does not exist, and no other file shows that its storage is mounted here",
             cluster);
-    return HF_OK;
-}
-
-static enum hf_status check_missing_directory(const struct listing *l, bool *out_is_missing,
-                                              struct hf_error *err)
-{
-    if (check_mount(l, err) != HF_OK)
-        return HF_UNAVAILABLE;
     *out_is_missing = true;
     return may_create_directories(l)
                ? HF_OK
@@ -262,10 +251,8 @@ enum hf_status hf_record_files_write(const struct hf_record_job *job, struct hf_
     enum hf_status status = list(&l, err);
 
     *out = (struct hf_record_outcome){.has_other_store = l.has_other_store};
-    out->has_ended =
-        status == HF_OK && hf_text_or(job->origin_store, NULL) != NULL && !l.has_origin;
     if (status == HF_OK)
-        status = !out->has_ended ? renew(&l, out, err) : l.exists ? HF_OK : check_mount(&l, err);
+        status = renew(&l, out, err);
     hf_free(l.at);
     return status;
 }

@@ -21,8 +21,6 @@ struct hf_record_job {
     const char *store_id;
     const char *restore_path; /* "": none. NULL: unknown. */
     enum hf_record_creation creation;
-    /* The job gets no record unless this store has one there, because the job has then ended. NULL or "": no condition. */
-    const char *origin_store;
     /* Ends the names of the job's records in a directory that several clusters of the store can share. It is a hyphen and
      * up to 16 digits. NULL: none. */
     const char *tag;
@@ -36,8 +34,6 @@ struct hf_record_outcome {
     /* After a failure: the record is known to be missing. */
     bool is_missing;
     bool has_other_store;
-    /* See origin_store. */
-    bool has_ended;
     /* The daemon has written the record to a mounted file system, and the directory has no file of Flink. Flink may therefore
      * use another volume at that path. */
     bool is_alone;

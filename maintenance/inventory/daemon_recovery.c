@@ -51,8 +51,7 @@ static void seek_newer_state(struct hf_daemon_api api, const json_t *cluster, co
         hf_newer_state_set_checkpoint(
             &search, hf_text_or(hf_json_text(newest, "object"), hf_checkpoint_object(newest)),
             (uint64_t)hf_json_int(newest, "completed_ms"));
-    hf_text_copy(search.origin_store, sizeof search.origin_store,
-                 hf_json_text(json_object_get(lists, "origin"), "store_id"));
+    const json_t *origin = json_object_get(lists, "origin");
     search.has_other_entries = json_array_size(json_object_get(lists, "discards")) > 0 ||
                                json_array_size(json_object_get(lists, "of_former_owners")) > 0;
     const json_t *revision = json_object_get(lists, "revision");
@@ -62,7 +61,7 @@ static void seek_newer_state(struct hf_daemon_api api, const json_t *cluster, co
             : json_object_get(newest, "completed_ms") == NULL ||
                   (revision != NULL && !hf_is_restore_step(search.object.token,
                                                            (uint64_t)json_integer_value(revision)));
-    if ((is_current && search.origin_store[0] == '\0') || out->job == NULL)
+    if ((is_current && origin == NULL) || out->job == NULL)
         return;
     /* A trash entry does not describe the store, and neither does a daemon up to 0.8.0. */
     const bool is_described = json_object_get(lists, "store_id") != NULL;
@@ -79,6 +78,8 @@ static void seek_newer_state(struct hf_daemon_api api, const json_t *cluster, co
             keep(out, status == HF_FORBIDDEN ? "that requires a read-only token" : why.text);
     }
     hf_text_copy(search.store_id, sizeof search.store_id, hf_json_text(store, "store_id"));
+    if (strcmp(hf_json_text(origin, "store_id"), search.store_id) != 0)
+        hf_text_copy(search.foreign_run, sizeof search.foreign_run, hf_json_text(origin, "run"));
     search.store = (struct hf_store_age){(uint64_t)hf_json_int(store, "store_made_ms"),
                                          (uint64_t)hf_json_int(store, "revision")};
     hf_newer_state_request(out, &search, hf_json_text(cluster, "storage_dir"),

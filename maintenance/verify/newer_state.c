@@ -14,6 +14,7 @@
 #define FROM_BACKUP \
     "job %s would resume from checkpoint %" PRIu64 " of a restored backup, although "
 #define ALLOW_OLDER "start the JobManager with holdfast.recovery.allow-older-checkpoint: true"
+#define RUN_FILE "blob_holdfast_run-"
 #define DELETE_IF_ENDED                                                                 \
     "if it has ended, stop its JobManagers, and run `holdfast jobs delete`, or for an " \
     "application `holdfast clusters delete`"
@@ -52,19 +53,14 @@ void hf_newer_state_request(struct hf_job_recovery *job, const struct hf_newer_s
     if (storage_dir[0] == '\0' || search->store_id[0] == '\0')
         return;
     job->newer = *search;
+    if (search->has_checkpoint && search->completed_ms >= search->store.made_ms)
+        job->newer.foreign_run[0] = '\0';
     if ((search->has_checkpoint
              ? hf_is_from_backup(search->store, search->object.token, search->completed_ms)
              : !search->has_other_entries) &&
         hf_gc_path(uri, NULL, "%.*s/%s/checkpoints_%s", (int)hf_path_size(storage_dir, 0),
                    storage_dir, cluster_id, job->job) == HF_OK)
         job->objects_dir = hf_job_recovery_keep(job, HF_BYTES_OF_STRING(uri));
-}
-
-/* Checkpoint objects show the end of any other job. */
-static bool needs_record(const struct hf_newer_state_search *s)
-{
-    return !s->has_object && s->origin_store[0] != '\0' &&
-           strcmp(s->origin_store, s->store_id) != 0;
 }
 
 struct object {
@@ -78,7 +74,8 @@ struct listing {
     struct object *objects;
     size_t count;
     char foreign_store[HF_STORE_ID_DIGITS + 1]; /* of a submission record */
-    bool has_record;                            /* of this store, or of the job's origin */
+    bool has_run_file;                          /* of any run */
+    bool has_foreign_run;
 };
 
 static enum hf_status on_file(void *arg, const struct hf_gc_entry *entry)
@@ -92,8 +89,10 @@ static enum hf_status on_file(void *arg, const struct hf_gc_entry *entry)
     memcpy(own.at[0], l->search->store_id, sizeof own.at[0]);
     if (hf_submission_record_of(name, &own) == HF_FOREIGN_RECORD)
         hf_submission_record_store(name, l->foreign_store);
-    memcpy(own.at[1], l->search->origin_store, sizeof own.at[1]);
-    l->has_record |= hf_submission_record_of(name, &own) == HF_OWN_RECORD;
+    if (hf_bytes_start_with(name, HF_BYTES_OF_STRING(RUN_FILE))) {
+        l->has_run_file = true;
+        l->has_foreign_run |= strcmp(entry->path + strlen(RUN_FILE), l->search->foreign_run) == 0;
+    }
     if (!hf_object_name_parse(name, &object.name))
         return HF_OK;
     struct object *objects = hf_grow(l->objects, l->count, sizeof *objects);
@@ -118,7 +117,7 @@ static bool list(struct hf_check *c, const char *uri, struct listing *l)
         status = files->ops->list(files, path, false, on_file, l, &why);
     if (status == HF_OK || (is_accessible && status == HF_NOT_FOUND))
         return true;
-    if (!l->search->has_checkpoint && !needs_record(l->search) &&
+    if (!l->search->has_checkpoint && l->search->foreign_run[0] == '\0' &&
         (!is_accessible || status == HF_FORBIDDEN))
         hf_check_note(c, "not checked for state in another metadata store: %s", why.text);
     else
@@ -226,23 +225,26 @@ static void check_other_store(struct hf_check *c, const struct hf_job_recovery *
     hf_free(records.objects);
 }
 
-/* Flink deletes the submission record of a job that ends. */
-static void check_record(struct hf_check *c, const struct hf_job_recovery *job)
+static void check_run_file(struct hf_check *c, const struct hf_job_recovery *job)
 {
-    struct listing records = {.search = &job->newer};
+    struct listing l = {.search = &job->newer};
     char uri[HF_GC_FILES_PATH_MAX];
 
     if (job->blob_dir != NULL &&
-        hf_gc_path(uri, NULL, "%s/job_%s", job->blob_dir, job->job) == HF_OK &&
-        list(c, uri, &records) && !records.has_record && check_mount(c, job->blob_dir)) {
+        hf_gc_path(uri, NULL, "%s/job_%s", job->blob_dir, job->job) == HF_OK && list(c, uri, &l) &&
+        !l.has_foreign_run && check_mount(c, job->blob_dir)) {
         hf_check_problem(c, HF_NOT_RESTORABLE, "",
-                         "job %s is from a backup or a copy of the metadata store, and its "
-                         "submission record is gone, as after a job's end",
-                         job->job);
-        hf_check_note(c, DELETE_IF_ENDED);
-        hf_check_note(c, "to run it again, " ALLOW_OLDER);
+                         "job %s is from a backup or a copy of the metadata store, and %s",
+                         job->job,
+                         l.has_run_file ? "has since been submitted again"
+                                        : "its run file is gone, as after a job's end");
+        hf_check_note(c, "%s",
+                      l.has_run_file ? "to run the later version, stop its JobManagers, run "
+                                       "`holdfast jobs delete`, and submit it again"
+                                     : DELETE_IF_ENDED);
+        hf_check_note(c, "to run the stored job instead, " ALLOW_OLDER);
     }
-    hf_free(records.objects);
+    hf_free(l.objects);
 }
 
 void hf_check_newer_state(struct hf_check *c, const struct hf_job_recovery *job)
@@ -259,8 +261,8 @@ void hf_check_newer_state(struct hf_check *c, const struct hf_job_recovery *job)
         else if (l.files > 0)
             check_other_store(c, job);
     }
-    if (needs_record(&job->newer) && c->out->verdict == HF_RESTORABLE)
-        check_record(c, job);
+    if (job->newer.foreign_run[0] != '\0' && c->out->verdict == HF_RESTORABLE)
+        check_run_file(c, job);
     hf_free(l.objects);
 }
 

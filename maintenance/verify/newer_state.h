@@ -1,6 +1,6 @@
 /* maintenance/verify/newer_state.h: finds state of a job that is in high-availability.storageDir but
  * not in the metadata store, as after the restore of a backup, or signs that the job has ended since.
- * The plugin does not start such a job (OutdatedBackup.java, MissingJobCheck.java). While a JobManager
+ * The plugin does not start such a job (OutdatedBackup.java, MissingJobCheck.java, RunFiles.java). While a JobManager
  * leads, its own check decides. */
 #ifndef HF_MAINTENANCE_VERIFY_NEWER_STATE_H
 #define HF_MAINTENANCE_VERIFY_NEWER_STATE_H
@@ -14,8 +14,8 @@ struct hf_newer_state_search {
     /* "": there is no search. */
     char store_id[HF_STORE_ID_DIGITS + 1];
     struct hf_store_age store;
-    /* See struct hf_job_origin. "": none is known. */
-    char origin_store[HF_STORE_ID_DIGITS + 1];
+    /* The run of the job's origin, if the job last ran on another store. Otherwise "". */
+    char foreign_run[HF_STORE_ID_DIGITS + 1];
     /* The store has a discard or a quarantined run of the job, which explains its objects. */
     bool has_other_entries;
     /* Of the job's newest checkpoint in the store. */

@@ -13,8 +13,9 @@ json_t *hf_jobs_json(struct hf_call *call, const struct hf_cluster_ref *ref);
 void hf_failsafe_json_add(struct hf_service *service, struct hf_keyspace ks,
                           const char *cluster_path, const struct hf_payload_info *graph,
                           json_t *list);
-/* Adds "origin" if the job has one. `data` is the prefix of its keys. */
-void hf_origin_json_add(struct hf_keyspace ks, const char *data, json_t *job);
+/* Adds "origin" if hf_job_origin_get finds one. */
+void hf_origin_json_add(struct hf_keyspace ks, const char *data, const char *storage_dir,
+                        json_t *job);
 /* Adds "store_id" and "store_made_ms". Returns `answer`. */
 json_t *hf_store_json_add(const struct hf_service *service, json_t *answer);
 /* The text to append to a NOT_FOUND if the call's cluster is on the ZooKeeper-compatible endpoint;

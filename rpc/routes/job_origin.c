@@ -4,35 +4,37 @@
 #include "base/text.h"
 #include "store/job_origin.h"
 
-#include <string.h>
-
 void hf_handler_origin_put(struct hf_call *call)
 {
-    const char *store_id = json_string_value(json_object_get(call->body, "store_id"));
-    const bool is_imported = json_is_true(json_object_get(call->body, "imported"));
-    struct hf_job_origin origin = {""};
+    const char *store = hf_text_or(json_string_value(json_object_get(call->body, "store_id")), "");
+    const char *run = hf_text_or(json_string_value(json_object_get(call->body, "run")), "");
+    struct hf_job_origin origin;
 
-    if (is_imported ? store_id != NULL : store_id == NULL || !hf_job_id_is_valid(store_id)) {
-        hf_call_refuse(call, HF_INVALID,
-                       "the body must have either \"imported\": true, or a store_id of 32 "
-                       "lower-case hex digits");
+    if (json_is_true(json_object_get(call->body, "imported"))
+            ? store[0] != '\0' || run[0] != '\0'
+            : !hf_job_id_is_valid(store) || !hf_job_id_is_valid(run)) {
+        hf_call_refuse(
+            call, HF_INVALID,
+            "the body must have either \"imported\": true, or a store_id and a run of 32 "
+            "lower-case hex digits");
         return;
     }
-    hf_text_copy(origin.store_id, sizeof origin.store_id, hf_text_or(store_id, ""));
+    hf_text_copy(origin.store_id, sizeof origin.store_id, store);
+    hf_text_copy(origin.run, sizeof origin.run, run);
     hf_call_commit(call, hf_catalog_origin_put(hf_call_edit(call), call->params[2], &origin),
                    json_object());
 }
 
-void hf_origin_json_add(struct hf_keyspace ks, const char *data, json_t *job)
+void hf_origin_json_add(struct hf_keyspace ks, const char *data, const char *storage_dir,
+                        json_t *job)
 {
     struct hf_job_origin origin;
 
-    if (!hf_job_origin_get(ks, data, &origin))
-        return;
-    json_object_set_new(job, "origin",
-                        origin.store_id[0] == '\0'
-                            ? json_pack("{s:b}", "imported", 1)
-                            : json_pack("{s:s}", "store_id", origin.store_id));
+    if (hf_job_origin_get(ks, data, storage_dir, &origin))
+        json_object_set_new(job, "origin",
+                            origin.run[0] == '\0' ? json_pack("{s:b}", "imported", 1)
+                                                  : json_pack("{s:s, s:s}", "store_id",
+                                                              origin.store_id, "run", origin.run));
 }
 
 json_t *hf_store_json_add(const struct hf_service *service, json_t *answer)

@@ -415,6 +415,7 @@ void hf_handler_checkpoint_list(struct hf_call *call)
     json_t *checkpoints = json_array();
     json_t *discards = json_array();
     json_t *formers = json_array();
+    struct hf_cluster_info cluster;
     char data[HF_KEY_SIZE_MAX + 1];
 
     checkpoints_below(ks, call->ref.path, call, "checkpoints", checkpoints);
@@ -430,7 +431,9 @@ void hf_handler_checkpoint_list(struct hf_call *call)
     const bool has_graph = hf_payload_get(ks, &call->ref, "graphs", call->params[2], &graph);
     hf_failsafe_json_add(call->service, ks, call->ref.path, has_graph ? &graph : NULL, answer);
     snprintf(data, sizeof data, "%s/jobs/%.32s", call->ref.path, call->params[2]);
-    hf_origin_json_add(ks, data, hf_store_json_add(call->service, answer));
+    hf_store_json_add(call->service, answer);
+    if (hf_cluster_get(ks, &call->ref, &cluster))
+        hf_origin_json_add(ks, data, cluster.storage_dir, answer);
     if (hf_call_query_true(call, "recent"))
         json_object_set_new(answer, "recent",
                             hf_recent_json(call->rpc->recent, call->ref.path, call->params[2]));

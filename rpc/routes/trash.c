@@ -380,6 +380,7 @@ struct contents {
     struct hf_service *service;
     struct hf_keyspace ks;
     const char *cluster_path;
+    const char *storage_dir;
     json_t *jobs;
     json_t *applications;
 };
@@ -414,7 +415,7 @@ static void contents_add(void *arg, const struct hf_trash_payload *payload)
                             reason[0] != '\0' ? reason : NULL, "checkpoints", checkpoints);
     hf_failsafe_json_add(contents->service, contents->ks, contents->cluster_path, &payload->info,
                          job);
-    hf_origin_json_add(contents->ks, payload->data, job);
+    hf_origin_json_add(contents->ks, payload->data, contents->storage_dir, job);
     json_array_append_new(contents->jobs, job);
 }
 
@@ -422,8 +423,9 @@ static void contents_add(void *arg, const struct hf_trash_payload *payload)
 static json_t *restore_answer(struct hf_service *service, struct hf_edit e, const char *id,
                               const struct entry *entry, bool quarantined)
 {
-    struct contents contents = {service, e.ks, e.ref->path, json_array(), json_array()};
     struct hf_cluster_info cluster;
+    struct contents contents = {service,      e.ks,        e.ref->path, cluster.storage_dir,
+                                json_array(), json_array()};
     struct hf_bytes note;
     char ns[HF_NAME_MAX + 1];
     char name[HF_NAME_MAX + 1];

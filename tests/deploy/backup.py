@@ -30,7 +30,7 @@ from tests.rpc.harness import BOUND_S, CLI, Daemon, JobManager
 JOBS = [f"{number:032x}" for number in range(6)]
 GRAPH = random.Random(1).randbytes(300_000)
 #: What a restored store says differently; the job without a checkpoint has an id for its first one.
-CHANGED = ("/holder", "/leader", "/session", "/state", "/next_id", "/jobs: 2 is 3")
+CHANGED = ("/holder", "/leader", "/session", "/state", "/next_id", "/jobs: 2 is 3", "/store_id: ", "/store_made_ms: ")
 HAS_A_STORE = "already contains a store"
 STORE_IN_USE = "in use by another holdfastd"
 

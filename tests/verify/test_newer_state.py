@@ -5,11 +5,11 @@ import shutil
 
 from tests.deletion.scenario import JOB_A, JOB_B, PluginJob
 from tests.deletion.serialized import SerializedScenario
-from tests.deletion.test_daemon_records import WithRecorder
 from tests.verify.test_continuous import RARELY, Checks
 
 OUTDATED = f"job {JOB_A} would resume from checkpoint 1 of a restored backup, although it has since written checkpoint 2"
-RECORD_IS_GONE = "its submission record is gone"
+RUN_IS_GONE = "its run file is gone"
+RUN = "5" * 32
 LATEST = "latest checkpoint of"
 WITHOUT_STATE = f"job {JOB_A} would start without its latest state"
 
@@ -90,16 +90,58 @@ class NewerState(Checks, SerializedScenario):
         shutil.rmtree(self.storage.ha_directory)
         self.assertEqual(self.verify()[0], 8)
 
+    def run_file(self, run=RUN):
+        return f"{self.storage.ha_directory}/orders/blob/job_{JOB_A}/blob_holdfast_run-{run}"
+
+    def start_run(self, **storage):
+        """The job has no checkpoint, so only its run file shows that it has not ended."""
+        self.begin(**storage)
+        store, _ = self.record()
+        self.storage.write(self.run_file(), b"")
+        self.job.session.call("POST", f"/jobs/{JOB_A}/origin", {"store_id": store, "run": RUN})
+
+    def origin(self):
+        return self.get(f"/v1/clusters/default/orders/jobs/{JOB_A}/checkpoints").get("origin")
+
     def test_a_job_without_checkpoints_that_has_ended_since_the_backup(self):
-        self.begin()
-        store, record = self.record()
-        self.job.session.call("POST", f"/jobs/{JOB_A}/origin", {"store_id": store})
+        for storage in {}, {"in_bucket": True}:
+            with self.subTest(storage):
+                self.start_run(**storage)
+                self.backup()
+                self.restore()
+                self.assertEqual((self.verify()[0], self.fleet()[0]), (0, 0))
+                os.unlink(self.run_file())
+                code, jobs = self.fleet()
+                self.assertEqual((code, RUN_IS_GONE in jobs[JOB_A]["reason"], len(self.alerts())), (10, True, 1))
+                self.assertEqual(self.verify()[:2], (10, jobs[JOB_A]["reason"]))
+
+    def test_neither_an_export_nor_an_undo_hides_that_a_job_was_submitted_again(self):
+        self.start_run()
         self.backup()
-        self.daemon.shut_down()
-        shutil.rmtree(os.path.dirname(record))
+        os.rename(self.run_file(), self.run_file("6" * 32))
         self.restore()
-        code, jobs = self.fleet()
-        self.assertEqual((code, RECORD_IS_GONE in jobs[JOB_A]["reason"], len(self.alerts())), (10, True, 1))
+        export = self.holdfast("export", f"{self.sandbox.work}/export", "--from", "holdfast", "--cluster-id", "orders")
+        undo = self.holdfast("undo", self.undo_id(self.prepare("jobs", "delete", "default/orders", JOB_A)))
+        self.assertEqual([(each.code, "submitted again" in each.output) for each in (export, undo)], [(10, True)] * 2)
+
+    def test_the_store_on_which_a_job_last_ran_needs_no_run_file(self):
+        self.start_run()
+        self.job.suspend()
+        os.unlink(self.run_file())
+        self.assertEqual((self.verify()[0], self.fleet()[0]), (0, 0))
+
+    def test_an_import_does_not_replace_an_origin_which_is_deleted_with_the_graph(self):
+        self.start_run()
+        self.job.session.call("POST", f"/jobs/{JOB_A}/origin", {"imported": True})
+        self.assertEqual(self.origin()["run"], RUN)
+        self.job.session.call("DELETE", f"/graphs/{JOB_A}")
+        self.assertIsNone(self.origin())
+
+    def test_a_new_storage_dir_is_not_expected_to_have_the_run_file(self):
+        self.start_run()
+        self.job.suspend()
+        self.daemon.lead("orders", self.cp1, self.uri(f"{self.storage.ha_directory}-new"), "first").close()
+        self.assertIsNone(self.origin())
 
     def test_a_current_backup_is_restorable(self):
         os.unlink(self.restore_outdated())
@@ -212,81 +254,3 @@ class NewerState(Checks, SerializedScenario):
                 self.restore()
                 self.prepare("gc", "run", "--ha-folder", self.storage.ha_directory, "--holdfast", "--ended-store", original)
                 self.assertEqual((os.path.exists(record), self.verify()[0]), (is_outdated, 10 if is_outdated else 0))
-
-
-class EndedJob(WithRecorder):
-    """The job has neither a checkpoint nor a JAR, so only its submission record shows that it has not ended."""
-
-    def begin(self, **storage):
-        self.sandbox.reset({}, **storage)
-        self.jar("other", f"job_{JOB_B}")
-        self.original = self.own_store()
-        job = self.submit()
-        self.record("blue", JOB_A, store=self.original)
-        job.session.call("POST", f"/jobs/{JOB_A}/origin", {"store_id": self.original})
-        job.suspend()
-
-    def end(self):
-        for each in self.records(store=self.original):
-            os.unlink(each)
-
-    def restore_ended(self, **settings):
-        self.prepare("backup", f"{self.sandbox.work}/backup")
-        self.daemon.shut_down()
-        self.end()
-        self.prepare("restore", f"{self.sandbox.work}/backup", "--to", f"file://{self.sandbox.work}/restored")
-        self.use_store("restored", **settings)
-        self.wait_for_records()
-
-    def verify(self):
-        result = self.holdfast("checkpoints", "verify", "default/blue", JOB_A)
-        return result.code, RECORD_IS_GONE in " ".join(result.output.split())
-
-    def end_store(self):
-        return self.prepare("gc", "run", "--ha-folder", self.storage.ha_directory, "--holdfast", "--ended-store", self.original).output
-
-    def test_it_is_reported_and_gets_no_record(self):
-        for storage in {}, {"in_bucket": True}:
-            with self.subTest(storage):
-                self.begin(**storage)
-                self.restore_ended()
-                self.assertEqual((self.records(), self.verify()), ([], (10, True)))
-
-    def test_neither_an_export_nor_an_undo_revives_it(self):
-        self.begin()
-        self.restore_ended()
-        self.assertEqual(self.holdfast("export", f"{self.sandbox.work}/export", "--from", "holdfast", "--cluster-id", "blue").code, 10)
-        deletion = self.prepare("jobs", "delete", "default/blue", JOB_A, "--yes")
-        self.wait_for_records()
-        self.assertIn(RECORD_IS_GONE, self.holdfast("undo", self.undo_id(deletion)).output)
-        self.wait_for_records()
-        self.assertEqual((self.records(), self.verify()), ([], (10, True)))
-
-    def test_it_is_reported_on_an_older_copy(self):
-        self.begin()
-        self.copy(**{"gc.policy": "off"})
-        self.end()
-        self.use_store("copied")
-        self.wait_for_records()
-        self.assertEqual((self.records(), self.verify()), ([], (10, True)))
-
-    def test_a_job_that_has_not_ended_outlives_the_record_of_the_old_store(self):
-        self.begin()
-        self.restore()
-        self.wait_for_records()
-        self.end_store()
-        self.assertEqual((len(self.records()), self.records(store=self.original), self.verify()), (1, [], (0, False)))
-
-    def test_the_only_record_of_a_job_is_kept(self):
-        self.begin()
-        self.restore(**{"gc.policy": "off"})
-        self.assertIn("HA_NOT_STARTED", self.end_store())
-        self.assertEqual((self.records(), self.verify()), ([], (0, False)))
-
-    def test_the_origin_is_deleted_with_the_graph_and_an_import_does_not_replace_it(self):
-        self.begin()
-        session = PluginJob(self, "blue", JOB_A, self.cp1, submit=False).session
-        session.call("POST", f"/jobs/{JOB_A}/origin", {"imported": True})
-        self.assertEqual(self.daemon.get(f"/v1/clusters/default/blue/jobs/{JOB_A}/checkpoints")["origin"], {"store_id": self.original})
-        session.call("DELETE", f"/graphs/{JOB_A}")
-        self.assertNotIn("origin", self.daemon.get(f"/v1/clusters/default/blue/jobs/{JOB_A}/checkpoints"))

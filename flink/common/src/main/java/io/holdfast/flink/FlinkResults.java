@@ -18,8 +18,18 @@ final class FlinkResults {
 
     /** Null: the job can be recovered. A job that has completed a checkpoint on the plugin is not the ended one. */
     static String whyJobHasEnded(Cluster cluster, String job, JsonNode listed) throws IOException {
-        boolean isImported = isImported(listed);
-        for (JsonNode entry : listed.path("checkpoints")) {
+        return whyJobHasEnded(cluster, job, listed.path("checkpoints"), isImported(listed));
+    }
+
+    /** The same for a job that an application submits. After a change of its settings, the job resumes from a quarantine. */
+    static String whyQuarantinedJobHasEnded(Cluster cluster, String job) throws IOException {
+        return directory(cluster, "job").isBlank() || !cluster.deployment.mayBeQuarantined(job) ? null
+                : whyJobHasEnded(cluster, job, cluster.read(cluster.path + "/jobs/" + job + "/checkpoints").path("of_former_owners"), false);
+    }
+
+    private static String whyJobHasEnded(Cluster cluster, String job, JsonNode checkpoints, boolean hasImportAsOrigin) throws IOException {
+        boolean isImported = hasImportAsOrigin;
+        for (JsonNode entry : checkpoints) {
             CheckpointObjects.Name object = CheckpointObjects.nameOf(entry);
             if (object != null && object.token != 0) {
                 return null;

@@ -40,7 +40,7 @@ final class Jars {
                             if (method.getName().equals("deleteAll")) {
                                 cluster.submissions.ended(String.valueOf(arguments[0]));
                                 try {
-                                    if (isLeftToOtherStore(cluster, arguments[0])) {
+                                    if (isLeftToQuarantine(cluster, arguments[0]) || isLeftToOtherStore(cluster, arguments[0])) {
                                         return true;
                                     }
                                 } catch (IOException e) {
@@ -54,6 +54,14 @@ final class Jars {
                                 throw e.getCause();
                             }
                         });
+    }
+
+    private static boolean isLeftToQuarantine(Cluster cluster, Object id) throws IOException {
+        boolean isLeft = cluster.deployment.mayBeQuarantined(id.toString());
+        if (isLeft && id instanceof JobID) {
+            cluster.submissions.deleteRunFiles(id.toString());
+        }
+        return isLeft;
     }
 
     /** {@code id} is a JobID, or since Flink 2.3 an ApplicationID. */
@@ -90,7 +98,6 @@ final class Jars {
                     + "leader, and the next leader may run the job", arguments[0]);
             return true;
         }
-        String id = String.valueOf(arguments[0]);
-        return cluster.recovery.keeps(id) || (method.getName().equals("deleteAll") && cluster.deployment.mayBeQuarantined(id));
+        return cluster.recovery.keeps(String.valueOf(arguments[0]));
     }
 }

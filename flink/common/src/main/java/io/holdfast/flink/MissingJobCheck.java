@@ -34,8 +34,10 @@ final class MissingJobCheck {
         if (!cluster.isApplication() || restorePath == null || cluster.recovery.hasCheckpoints(job)) {
             return;
         }
-        FutureTask<String> search = new FutureTask<>(
-                () -> search(cluster, job, () -> whyWithoutState(cluster, job, unchosenRecords(cluster, job, restorePath))));
+        FutureTask<String> search = new FutureTask<>(() -> {
+            String ended = FlinkResults.whyQuarantinedJobHasEnded(cluster, job);
+            return ended != null ? ended : search(cluster, job, () -> whyWithoutState(cluster, job, unchosenRecords(cluster, job, restorePath)));
+        });
         Cluster.threads("holdfast-missing-job").newThread(search).start();
         String why;
         try {

@@ -10,8 +10,7 @@ import java.io.IOException;
 import java.util.List;
 
 /**
- * After the restore of a backup, the checkpoint objects show whether a job has newer state than the daemon lists, or has ended. For
- * a job without objects, its submission record shows the end.
+ * After the restore of a backup, the checkpoint objects show whether a job has newer state than the daemon lists, or has ended.
  * maintenance/verify/newer_state.c applies the same rule.
  */
 final class OutdatedBackup {
@@ -52,27 +51,6 @@ final class OutdatedBackup {
                 ? "To keep that state, " + MissingJobCheck.remedy(job.cluster, id) + ". To repeat the later output instead"
                 : FlinkResults.remedy(job.cluster, "job", id) + ". To resume it from that checkpoint instead";
         return "job " + id + " would resume from " + state + ". " + remedy + ", set " + HoldfastOptions.ALLOW_OLDER.key() + ": true";
-    }
-
-    /** Null: the job has a checkpoint object, has last run on this store, or still has its submission record. */
-    static String whyRecordIsMissing(Cluster cluster, String job, JsonNode listed) throws IOException {
-        JsonNode entries = listed.path("checkpoints");
-        if (!cluster.submissions.hasOtherOrigin(listed) || CheckpointObjects.nameOf(entries.path(entries.size() - 1)) != null) {
-            return null;
-        }
-        return StorageCheck.ofStorageDir(cluster, "job " + job + " has ended since the restored backup", () -> {
-            if (cluster.submissions.hasOwnOrOrigins(job, listed)) {
-                return null;
-            }
-            String state = "job " + job + " is from a backup or a copy of the metadata store, and its submission record is gone, as "
-                    + "after a job's end";
-            if (cluster.allowOlder) {
-                LOG.warn("Holdfast: {}. It starts because {} is true", state, HoldfastOptions.ALLOW_OLDER.key());
-                return null;
-            }
-            return state + ". " + FlinkResults.remedy(cluster, "job", job) + ". To run it again instead, set "
-                    + HoldfastOptions.ALLOW_OLDER.key() + ": true";
-        });
     }
 
     /** Whether an entry of the daemon's list of graphs may be older than a restore. A quarantine renews its revision. */

@@ -361,17 +361,17 @@ public final class Recovery {
     String whyNotRecoverable(String id) throws IOException {
         JobState job = job(JobID.fromHexString(id));
         JobState.Seen seen = new JobState.Seen(job.list());
-        cluster.submissions.noteOrigin(id, seen.listed);
+        cluster.submissions.runs.note(id, seen.listed);
         String why = FlinkResults.whyJobHasEnded(cluster, id, seen.listed);
         if (why == null) {
             why = MissingJobCheck.whyNotRecoverable(cluster, id, seen.listed);
         }
         if (why == null) {
-            why = OutdatedBackup.whyRecordIsMissing(cluster, id, seen.listed);
-        }
-        if (why == null) {
             why = OutdatedBackup.whyNotRecoverable(job, seen.listed);
             seen.isBackupChecked = true;
+        }
+        if (why == null) {
+            why = cluster.submissions.runs.whyRunHasEnded(id, seen.listed);
         }
         if (why != null) {
             return why;

@@ -4,7 +4,6 @@ import org.apache.flink.core.fs.FileStatus;
 import org.apache.flink.core.fs.FileSystem;
 import org.apache.flink.core.fs.Path;
 import org.apache.flink.runtime.highavailability.HighAvailabilityServicesUtils;
-import org.apache.flink.shaded.jackson2.com.fasterxml.jackson.databind.JsonNode;
 import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
@@ -15,7 +14,6 @@ import java.time.Duration;
 import java.util.Arrays;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.concurrent.CompletableFuture;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.CountDownLatch;
@@ -27,9 +25,8 @@ import java.util.stream.Collectors;
 /**
  * Writes a submission record for each job: a small file that shows the job's metadata store and its restore path to a cleanup that
  * does not read that store. With Flink's own HA, the job graph on the storage shows the same. The record is beside the job's JARs,
- * so Flink deletes it when the job ends, unless another store has a record there too.
- *
- * <p>The daemon then stores the record's store as the job's origin. After a restore, a missing record shows that the job has ended.
+ * so Flink deletes it when the job ends, unless another store has a record there too. The job's {@linkplain RunFiles run file} is
+ * written together with the record.
  *
  * <p>Flink deletes all HA data of a job whose submission fails, so a failed write is only logged and repeated.
  */
@@ -41,25 +38,30 @@ final class SubmissionRecords {
     private static final Duration RETRY_PAUSE_MAX = Duration.ofSeconds(60);
     private static final int THREADS = 4;
 
+    final RunFiles runs;
     private final Cluster cluster;
     private final ExecutorService writers = Cluster.pool(THREADS, Cluster.threads("holdfast-submission-records"));
     /** The latest write of each job, until it has finished. */
     private final Map<String, Write> pending = new ConcurrentHashMap<>();
-    /** Jobs that are about to be recovered, and whose origin is already the current store. */
-    private final Set<String> withOwnOrigin = ConcurrentHashMap.newKeySet();
     /** "": the daemon is too old to report it. */
     private volatile String storeId = "";
 
     SubmissionRecords(Cluster cluster) {
         this.cluster = cluster;
+        this.runs = new RunFiles(cluster);
     }
 
     void useStore(String id) {
         storeId = id;
     }
 
+    String storeId() {
+        return storeId;
+    }
+
     /** Call after the daemon has stored the job graph. */
     void submitted(String job, Object graph) throws IOException {
+        runs.forget(job);
         try {
             Write write = start(job, graph, false);
             if (write != null && !write.attempted.await(SUBMISSION_WAIT.toMillis(), TimeUnit.MILLISECONDS)) {
@@ -70,15 +72,6 @@ final class SubmissionRecords {
         }
     }
 
-    /** Call before {@link #recovered}, with the daemon's list of the job's checkpoints. Saves a write. */
-    void noteOrigin(String job, JsonNode listed) {
-        if (storeId.equals(listed.path("origin").path("store_id").asText())) {
-            withOwnOrigin.add(job);
-        } else {
-            withOwnOrigin.remove(job);
-        }
-    }
-
     /** The job may come from an older plugin, an import or a restored store. This call does not block. */
     void recovered(String job, Object graph) throws IOException {
         start(job, graph, true);
@@ -86,9 +79,19 @@ final class SubmissionRecords {
 
     /** Call before Flink deletes the job's JARs. */
     void ended(String job) {
+        runs.forget(job);
         Write write = pending.remove(job);
         if (write != null) {
             write.hasEnded = true;
+        }
+    }
+
+    /** For an ended job whose JARs are kept. */
+    void deleteRunFiles(String job) throws IOException {
+        for (FileStatus each : StateFiles.list(directory(job))) {
+            if (RunFiles.isRunFile(each)) {
+                each.getPath().getFileSystem().delete(each.getPath(), false);
+            }
         }
     }
 
@@ -103,7 +106,7 @@ final class SubmissionRecords {
     }
 
     /**
-     * If another metadata store has a record in the directory, removes only the records of this store, and returns true.
+     * If another metadata store has a record in the directory, removes only the records of this store and the run file, and returns true.
      *
      * @param name job_ID or application_ID
      */
@@ -113,7 +116,7 @@ final class SubmissionRecords {
             return false;
         }
         for (FileStatus each : files) {
-            if (each.getPath().getName().startsWith(PREFIX) && !isForeign(each)) {
+            if (RunFiles.isRunFile(each) || (each.getPath().getName().startsWith(PREFIX) && !isForeign(each))) {
                 each.getPath().getFileSystem().delete(each.getPath(), false);
             }
         }
@@ -121,25 +124,12 @@ final class SubmissionRecords {
     }
 
     List<Path> ofOtherStores(String job) throws IOException {
-        List<FileStatus> files = storeId.isEmpty() ? List.of() : StateFiles.list(blobs("/job_" + job));
+        List<FileStatus> files = storeId.isEmpty() ? List.of() : StateFiles.list(directory(job));
         return files.stream().filter(this::isForeign).map(FileStatus::getPath).collect(Collectors.toList());
     }
 
     boolean hasOwn(String job) throws IOException {
-        return StateFiles.list(blobs("/job_" + job)).stream().anyMatch(each -> each.getPath().getName().startsWith(PREFIX + storeId + "-"));
-    }
-
-    /** Whether the job last ran on another store. */
-    boolean hasOtherOrigin(JsonNode listed) {
-        return listed.path("origin").has("store_id") && !listed.path("origin").path("store_id").asText().equals(storeId);
-    }
-
-    /** The daemon writes its own record for such a job only while the origin's record exists. */
-    boolean hasOwnOrOrigins(String job, JsonNode listed) throws IOException {
-        String origins = PREFIX + listed.path("origin").path("store_id").asText() + "-";
-        return StateFiles.list(blobs("/job_" + job)).stream()
-                .map(each -> each.getPath().getName())
-                .anyMatch(name -> name.startsWith(origins) || name.startsWith(PREFIX + storeId + "-"));
+        return StateFiles.list(directory(job)).stream().anyMatch(each -> each.getPath().getName().startsWith(PREFIX + storeId + "-"));
     }
 
     /** The path of the first of these blobs that the job's directory lacks, or null. */
@@ -169,6 +159,10 @@ final class SubmissionRecords {
         return name.startsWith(PREFIX) && !name.startsWith(PREFIX + storeId + "-");
     }
 
+    Path directory(String job) {
+        return blobs("/job_" + job);
+    }
+
     /** As in Flink's BlobUtils, the percent-encoded URI is used as a literal path. */
     private Path blobs(String below) {
         return new Path(HighAvailabilityServicesUtils.getClusterHighAvailableStoragePath(cluster.configuration).toUri() + "/blob" + below);
@@ -196,9 +190,9 @@ final class SubmissionRecords {
         private final byte[] content;
         private final String store;
         private final String prefix;
+        private final String run;
         /** False for a submission, whose time a cleanup reads from the file. */
         private final boolean mayExist;
-        private final boolean hasOrigin;
         private boolean isWritten;
         private long pauseMs;
 
@@ -207,10 +201,10 @@ final class SubmissionRecords {
             this.fence = fence;
             this.content = content;
             this.mayExist = mayExist;
-            this.hasOrigin = withOwnOrigin.remove(job) && mayExist;
+            this.run = runs.runOf(job);
             this.store = storeId;
             this.prefix = String.format("%s%s-%08x-", PREFIX, store, Arrays.hashCode(content));
-            this.directory = blobs("/job_" + job);
+            this.directory = directory(job);
         }
 
         private boolean isCurrent() {
@@ -221,12 +215,14 @@ final class SubmissionRecords {
         public void run() {
             try {
                 if (!isWritten && isCurrent()) {
-                    replaceRecords();
+                    List<FileStatus> earlier = StateFiles.list(directory);
+                    replaceRecords(earlier);
+                    replaceRunFiles(earlier);
                     isWritten = true;
                 }
                 attempted.countDown();
-                if (isWritten && !hasOrigin && isCurrent()) {
-                    storeOrigin();
+                if (isWritten && isCurrent()) {
+                    runs.storeOrigin(job, store, run, fence);
                 }
                 pending.remove(job, this);
             } catch (IOException | RuntimeException e) {
@@ -243,23 +239,9 @@ final class SubmissionRecords {
             }
         }
 
-        private void storeOrigin() throws IOException {
-            try {
-                cluster.write(
-                        new Client.Call("POST", cluster.path + "/jobs/" + job + "/origin").json(Client.object().put("store_id", store)).fenced(fence),
-                        cluster.commitTimeout, "origin of job " + job);
-            } catch (HoldfastException e) {
-                /* The job has ended, or the daemon is too old. */
-                if (!e.is("NOT_FOUND")) {
-                    throw e;
-                }
-            }
-        }
-
         /** Replaces only records with the same store and content. Any other record may be of a job that a store can still start. */
-        private void replaceRecords() throws IOException {
+        private void replaceRecords(List<FileStatus> earlier) throws IOException {
             FileSystem files = directory.getFileSystem();
-            List<FileStatus> earlier = StateFiles.list(directory);
             String name = earlier.stream()
                     .filter(each -> mayExist && each.getPath().getName().startsWith(prefix) && each.getLen() == content.length)
                     .map(each -> each.getPath().getName())
@@ -267,7 +249,7 @@ final class SubmissionRecords {
                     .orElse(null);
             if (name == null) {
                 name = String.format("%s%08x", prefix, ThreadLocalRandom.current().nextInt());
-                create(files, new Path(directory, name));
+                create(files, new Path(directory, name), content);
             }
             for (FileStatus each : earlier) {
                 if (each.getPath().getName().startsWith(prefix) && !each.getPath().getName().equals(name) && isCurrent()) {
@@ -276,9 +258,22 @@ final class SubmissionRecords {
             }
         }
 
-        private void create(FileSystem files, Path file) throws IOException {
+        private void replaceRunFiles(List<FileStatus> earlier) throws IOException {
+            FileSystem files = directory.getFileSystem();
+            String name = RunFiles.name(run);
+            if (earlier.stream().noneMatch(each -> each.getPath().getName().equals(name)) && isCurrent()) {
+                create(files, new Path(directory, name), new byte[0]);
+            }
+            for (FileStatus each : earlier) {
+                if (RunFiles.isRunFile(each) && !each.getPath().getName().equals(name) && isCurrent()) {
+                    files.delete(each.getPath(), false);
+                }
+            }
+        }
+
+        private void create(FileSystem files, Path file, byte[] bytes) throws IOException {
             try (OutputStream out = files.create(file, FileSystem.WriteMode.NO_OVERWRITE)) {
-                out.write(content);
+                out.write(bytes);
             }
             if (hasEnded) {
                 files.delete(file, false);

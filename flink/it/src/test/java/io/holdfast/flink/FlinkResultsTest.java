@@ -88,6 +88,18 @@ class FlinkResultsTest extends Leading {
     }
 
     @Test
+    void an_application_does_not_submit_its_ended_job_after_a_change_of_settings() throws Exception {
+        Files.createFile(results.resolve(NAME + "_DIRTY.json"));
+        daemon.quarantines = Client.JSON.readTree("[{\"id\": \"1\", \"graphs\": [\"" + NAME + "\"]}]");
+        leadAgain("job-result-store.storage-path", results.toUri().toString(), "execution.target", "embedded");
+        cluster.halt = () -> {
+            throw new IllegalStateException("halted");
+        };
+        PayloadStore<JobGraph> graphs = new PayloadStore<>(cluster, "graphs");
+        assertEquals("halted", assertThrows(IllegalStateException.class, () -> graphs.addAndLock(NAME, new JobGraph(JOB, "job"))).getMessage());
+    }
+
+    @Test
     void an_application_waits_for_an_inaccessible_result_store_unless_a_job_has_started() throws Exception {
         ended("applications");
         leadAgain("application-result-store.storage-path", "no-such-scheme://bucket/results");

@@ -21,6 +21,8 @@ import java.nio.file.Path;
 import java.util.ArrayList;
 import java.util.List;
 import java.util.Set;
+import java.util.stream.Collectors;
+import java.util.stream.Stream;
 
 /** The file that shows a job's metadata store and restore path on the storage. */
 @Timeout(60)
@@ -41,7 +43,7 @@ class SubmissionRecordTest extends Leading {
 
     private List<String> names() {
         String[] names = directory().toFile().list();
-        return names == null ? List.of() : List.of(names);
+        return names == null ? List.of() : Stream.of(names).filter(name -> !name.startsWith("blob_holdfast_run-")).collect(Collectors.toList());
     }
 
     private PayloadStore<JobGraph> graphs() {
@@ -118,71 +120,6 @@ class SubmissionRecordTest extends Leading {
         submit("/savepoint");
         Await.until("the replacement", () -> !names().contains(recovered));
         assertEquals(Set.of(first, awaitRecord("/savepoint")), Set.copyOf(names()));
-    }
-
-    private void awaitOrigin() throws Exception {
-        Await.until("the job's origin", () -> daemon.origin(NAME).equals(daemon.storeId));
-    }
-
-    private List<String> recoverOn(String store, String... settings) throws Exception {
-        daemon.storeId = store.repeat(32);
-        leadAgain(settings);
-        return List.copyOf(graphs().getAllHandles());
-    }
-
-    private Path startedJob() throws Exception {
-        submit("");
-        awaitOrigin();
-        return directory().resolve(awaitRecord(""));
-    }
-
-    @Test
-    void a_job_that_has_ended_since_the_backup_starts_only_with_the_option() throws Exception {
-        Files.delete(startedJob());
-        assertEquals(List.of(NAME), recoverOn("3"));
-        assertEquals(List.of(), recoverOn("7"));
-        assertTrue(daemon.quarantined("graphs", NAME).contains("submission record is gone"));
-        assertThrows(IOException.class, () -> recoverOn("7", "execution.target", "embedded"));
-        assertEquals(List.of(NAME), recoverOn("7", HoldfastOptions.ALLOW_OLDER.key(), "true"));
-        graphs().getAndLock(NAME).retrieveState();
-        awaitOrigin();
-        assertEquals(List.of(NAME), recoverOn("7"));
-    }
-
-    @Test
-    void the_record_of_an_earlier_store_does_not_revive_a_job_that_has_ended_on_a_later_one() throws Exception {
-        startedJob();
-        assertEquals(List.of(NAME), recoverOn("7"));
-        graphs().getAndLock(NAME).retrieveState();
-        awaitOrigin();
-        Files.delete(directory().resolve(awaitRecord("")));
-        assertEquals(List.of(), recoverOn("8"));
-    }
-
-    @Test
-    void the_record_that_the_daemon_has_written_replaces_that_of_the_origin() throws Exception {
-        Files.move(startedJob(), directory().resolve("blob_holdfast-" + "7".repeat(32) + "-12345678-12345678"));
-        assertEquals(List.of(NAME), recoverOn("7"));
-    }
-
-    @Test
-    void a_job_that_never_had_a_record_starts_after_a_restore() throws Exception {
-        String store = daemon.storeId;
-        daemon.storeId = null;
-        leadAgain();
-        submit("");
-        daemon.storeId = store;
-        assertEquals(List.of(NAME), recoverOn("7"));
-    }
-
-    @Test
-    void a_failover_does_not_store_the_origin_again() throws Exception {
-        Path record = startedJob();
-        assertEquals(List.of(NAME), recoverOn("3"));
-        Files.delete(record);
-        graphs().getAndLock(NAME).retrieveState();
-        awaitRecord("");
-        assertEquals(1, daemon.count("/origin"));
     }
 
     /** Returns the record of a store that has a checkpoint of the job. The daemon then has another store. */
