@@ -3430,6 +3430,7 @@ paths:
                         id: {type: string}
                         name: {type: string, nullable: true}
                         recovered: {type: boolean}
+                        from_backup: {type: boolean, description: Present if the job has no checkpoint and last ran on another store. It may have ended there.}
                         checkpoint:
                           type: object
                           nullable: true
@@ -3516,6 +3517,7 @@ paths:
                         id: {type: string}
                         name: {type: string, nullable: true}
                         recovered: {type: boolean}
+                        from_backup: {type: boolean, description: Present if the job has no checkpoint and last ran on another store. It may have ended there.}
                         checkpoint:
                           type: object
                           nullable: true

@@ -222,7 +222,8 @@ static int results_print(struct hf_cli *cli, json_t *jobs)
         if (broken > 0)
             hf_cli_print(cli->out,
                          "Run `holdfast recover CLUSTER JOB` to put missing files back, or to "
-                         "find the checkpoint to restore from.\n");
+                         "find the checkpoint to restore from. `holdfast checkpoints verify "
+                         "CLUSTER JOB` shows the details.\n");
     }
     if (broken + blocked + unchecked > 0)
         return hf_status_exit(broken + blocked > 0 ? HF_CORRUPT : HF_UNAVAILABLE);

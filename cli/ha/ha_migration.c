@@ -286,10 +286,11 @@ static enum hf_status check_current(struct hf_cli *cli, struct hf_ha_place *plac
         struct hf_verifier *verifier = hf_verifier_new(&place->sources->orphans.places);
         hf_verify_newer_state(verifier, &job, &v);
         if (v.verdict != HF_RESTORABLE)
-            status = hf_error_set(err, v.reason.status,
-                                  "%.340s. Nothing was exported; `holdfast checkpoints verify` "
-                                  "shows each such job and its remedy",
-                                  v.reason.text);
+            status = hf_error_set(
+                err, v.reason.status,
+                "%.340s. Nothing was exported; `holdfast checkpoints verify CLUSTER JOB` "
+                "shows the remedy",
+                v.reason.text);
         hf_verification_release(&v);
         hf_verifier_free(verifier);
     }

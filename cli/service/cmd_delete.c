@@ -56,6 +56,8 @@ static const char *next_start_cell(const json_t *job, char *out)
         return "not checked: it may have ended or advanced in failsafe mode";
     if (refusal_of(job) != NULL)
         return "does not start";
+    if (json_is_true(json_object_get(job, "from_backup")))
+        return "restarts unless it has ended since the backup";
     if (!json_is_object(checkpoint))
         return is_quarantined ? "restarts if readable; no checkpoint"
                               : "restarts from its restore path, if any";

@@ -75,6 +75,19 @@ static json_t *resume_point(struct hf_service *service, struct hf_edit e, const 
                      "from_backup", is_from_backup ? json_true() : NULL);
 }
 
+static bool has_other_origin(const struct hf_service *service, struct hf_edit e, const char *job)
+{
+    json_auto_t *facts = hf_store_json_add(service, json_object());
+    struct hf_cluster_info cluster;
+    char data[HF_KEY_SIZE_MAX + 1];
+
+    snprintf(data, sizeof data, "%s/jobs/%.32s", e.ref->path, job);
+    if (hf_cluster_get(e.ks, e.ref, &cluster))
+        hf_origin_json_add(e.ks, data, cluster.storage_dir, facts);
+    const json_t *store = json_object_get(json_object_get(facts, "origin"), "store_id");
+    return store != NULL && !json_equal(store, json_object_get(facts, "store_id"));
+}
+
 static json_t *planned_jobs(struct hf_call *call, struct hf_edit e, const char *only)
 {
     json_auto_t *all = hf_jobs_json(call, e.ref);
@@ -93,6 +106,8 @@ static json_t *planned_jobs(struct hf_call *call, struct hf_edit e, const char *
         json_object_set_new(job, "recovered",
                             json_boolean(can_start && is_recovered(e, "graphs", id)));
         json_object_set_new(job, "checkpoint", checkpoint);
+        if (!has_checkpoints && has_other_origin(call->service, e, id))
+            json_object_set_new(job, "from_backup", json_true());
         json_array_append(list, job);
     }
     return list;

@@ -121,7 +121,9 @@ class NewerState(Checks, SerializedScenario):
         os.rename(self.run_file(), self.run_file("6" * 32))
         self.restore()
         export = self.holdfast("export", f"{self.sandbox.work}/export", "--from", "holdfast", "--cluster-id", "orders")
-        undo = self.holdfast("undo", self.undo_id(self.prepare("jobs", "delete", "default/orders", JOB_A)))
+        deletion = self.prepare("jobs", "delete", "default/orders", JOB_A)
+        self.assertRegex(deletion.output, "unless it has ended|does not start")
+        undo = self.holdfast("undo", self.undo_id(deletion))
         self.assertEqual([(each.code, "submitted again" in each.output) for each in (export, undo)], [(10, True)] * 2)
 
     def test_the_store_on_which_a_job_last_ran_needs_no_run_file(self):
