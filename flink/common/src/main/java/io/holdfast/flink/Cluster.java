@@ -284,9 +284,22 @@ public final class Cluster {
         }
     }
 
-    /** Whether the job or application has ended, and its cleanup has not. */
-    boolean hasDirtyResult(String kind, String id) throws IOException {
-        return find(path + "/" + kind + "/" + id, commitTimeout).path("state").asText().equals("dirty");
+    /**
+     * A deletion for an ended job. Null: the leadership has ended, so the job's result leaves the deletion to the next leader. That must
+     * not be a failure, because a stopping dispatcher never repeats the step, and the next dispatcher of this process would wait forever.
+     */
+    Http.Answer cleanUpUnder(Leadership under, String target, String what) throws HoldfastException {
+        try {
+            if (under != null && under.same(leadership)) {
+                return write(new Client.Call("DELETE", target).fenced(under), checkpointTimeout(), what);
+            }
+        } catch (HoldfastException e) {
+            if (under.same(leadership) && !e.is("FENCED")) {
+                throw e;
+            }
+        }
+        LOG.warn("Holdfast: the {} is left to the next leader", what);
+        return null;
     }
 
     /** Deletes a job's HA data, or with "" the cluster's. Without the leadership there is nothing we may delete. */

@@ -85,6 +85,13 @@ final class FlinkResults {
         }
     }
 
+    /** For a job whose files are missing, which a lost storage explains too. */
+    static String remedyIfEnded(Cluster cluster, String job) {
+        String remedy = remedy(cluster, "job", job);
+        return "Check that " + HighAvailabilityOptions.HA_STORAGE_PATH.key() + " is mounted and was not lost. If the job has ended: "
+                + Character.toLowerCase(remedy.charAt(0)) + remedy.substring(1);
+    }
+
     /** After a deletion, an application's {@code main()} would submit the job again without its state. */
     static String remedy(Cluster cluster, String kind, String id) {
         if (cluster.isApplication()) {

@@ -49,7 +49,7 @@ final class OutdatedBackup {
         }
         String remedy = later != null
                 ? "To keep that state, " + MissingJobCheck.remedy(job.cluster, id) + ". To repeat the later output instead"
-                : FlinkResults.remedy(job.cluster, "job", id) + ". To resume it from that checkpoint instead";
+                : FlinkResults.remedyIfEnded(job.cluster, id) + ". To resume it from that checkpoint instead";
         return "job " + id + " would resume from " + state + ". " + remedy + ", set " + HoldfastOptions.ALLOW_OLDER.key() + ": true";
     }
 

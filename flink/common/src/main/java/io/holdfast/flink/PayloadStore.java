@@ -430,16 +430,7 @@ public final class PayloadStore<T extends Serializable> implements StateHandleSt
             return true; /* Flink cleans up after a rejected submission of the same job ID */
         }
         read.remove(name);
-        Leadership under = fence();
-        Leadership now = cluster.leadership();
-        /* The dispatcher of a later leadership waits for this cleanup, which Flink repeats until it succeeds. */
-        if (now != null && !now.same(under)) {
-            if (!cluster.hasDirtyResult(kind.equals(GRAPHS) ? "results" : "application-results", name)) {
-                return true; /* the payload may be of a later submission */
-            }
-            under = now;
-        }
-        cluster.write(new Client.Call("DELETE", path(name)).fenced(under), cluster.commitTimeout, "removal of " + kind + "/" + name);
+        cluster.cleanUpUnder(fence(), path(name), "removal of " + kind + "/" + name);
         if (kind.equals(GRAPHS) && fence().failsafe != null) {
             fence().failsafe.forget(name);
         }

@@ -41,8 +41,9 @@ public final class Recovery {
 
     private final Cluster cluster;
     private final Map<JobID, JobState> jobs = new HashMap<>();
-    /** The leadership, or null, under which each unfinished cleanup began. */
+    /** The leadership, or null, under which each unfinished cleanup began. Under a later one, the ID may belong to another job. */
     private final Map<JobID, Leadership> cleanups = new HashMap<>();
+    private final Set<String> leftCleanups = ConcurrentHashMap.newKeySet();
     private final Set<String> kept = ConcurrentHashMap.newKeySet();
     private final Readers ahead = new Readers(Readers.MOST);
     /** Softly: Flink need not ask for it. */
@@ -429,10 +430,8 @@ public final class Recovery {
      * job: the discards that are still on the daemon's list outlive the job's data, and the daemon finishes them.
      */
     public void cleanUp(JobID id) throws Exception {
-        if (isOvertaken(id)) {
-            return;
-        }
         JobState job;
+        Leadership fence;
         synchronized (this) {
             if (kept.contains(id.toHexString())) {
                 LOG.error("Holdfast: the HA data of job {} is kept although Flink abandoned the job: it could not be resumed from its "
@@ -443,6 +442,7 @@ public final class Recovery {
             if (!cleanups.containsKey(id)) {
                 cleanups.put(id, cluster.leadership());
             }
+            fence = cleanups.get(id);
         }
         if (job != null && !job.discards.await(LAST_DELETIONS)) {
             LOG.warn("Holdfast: files of job {} are still being deleted after {} s; holdfastd deletes any that remain",
@@ -451,33 +451,33 @@ public final class Recovery {
         if (job != null) {
             job.reportDiscards();
         }
-        Leadership fence = cluster.leadership();
-        boolean isInTrash = cluster.cleanUp("/jobs/" + id.toHexString()).json().hasNonNull("trash");
-        if (job != null && !isInTrash) {
+        Http.Answer answer = cluster.cleanUpUnder(fence, cluster.path + "/jobs/" + id.toHexString(), "clean-up of job " + id);
+        synchronized (this) {
+            cleanups.remove(id);
+        }
+        if (answer == null) {
+            leftCleanups.add(id.toHexString());
+            return;
+        }
+        leftCleanups.remove(id.toHexString());
+        takeGraphsAhead(fence); /* for a dispatcher that waits for this cleanup, they may still include the job */
+        if (job != null && !answer.json().hasNonNull("trash")) {
             job.objects.deleteAll();
         }
         cluster.marker.jobEnded(id, fence);
         synchronized (this) {
             jobs.remove(id, job);
-            cleanups.remove(id);
         }
     }
 
-    /** Flink repeats a cleanup until this process leads again. Another leader may have finished it, and accepted a job with that ID. */
-    private boolean isOvertaken(JobID id) throws IOException {
-        Leadership now = cluster.leadership();
-        synchronized (this) {
-            if (now == null || !cleanups.containsKey(id) || now.same(cleanups.get(id))) {
-                return false;
-            }
-        }
-        if (cluster.hasDirtyResult("results", id.toHexString())) {
-            return false;
-        }
-        synchronized (this) {
-            cleanups.remove(id);
-        }
-        return true;
+    /** For a job whose result only the next dispatcher can report, even if this process leads again before the cleanup. */
+    synchronized void leaveCleanup(String id) {
+        cleanups.put(JobID.fromHexString(id), null);
+    }
+
+    /** Whether the job's last cleanup was left to the next leader, so that its result must stay dirty. */
+    boolean isCleanupLeft(String id) {
+        return leftCleanups.contains(id);
     }
 
     /**

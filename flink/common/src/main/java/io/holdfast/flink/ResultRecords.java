@@ -4,6 +4,7 @@ import org.apache.flink.runtime.rest.messages.json.SerializedThrowableSerializer
 import org.apache.flink.shaded.jackson2.com.fasterxml.jackson.databind.JsonNode;
 import org.apache.flink.shaded.jackson2.com.fasterxml.jackson.databind.ObjectMapper;
 import org.apache.flink.shaded.jackson2.com.fasterxml.jackson.databind.module.SimpleModule;
+import org.apache.flink.shaded.jackson2.com.fasterxml.jackson.databind.node.MissingNode;
 import org.apache.flink.shaded.jackson2.com.fasterxml.jackson.databind.node.ObjectNode;
 import org.apache.flink.util.FlinkException;
 import org.apache.flink.util.SerializedThrowable;
@@ -36,6 +37,8 @@ public final class ResultRecords<T> {
     private final String storedFor;
     private final Class<T> type;
     private final ObjectMapper mapper;
+    /** Null: these are not the results of jobs. */
+    private final PendingResults pending;
 
     /**
      * {@code mapper} knows how Flink writes {@code type}; {@code kind} is the protocol's name.
@@ -51,6 +54,7 @@ public final class ResultRecords<T> {
         this.storedFor = storagePath;
         this.type = type;
         this.mapper = mapper;
+        this.pending = kind.equals("results") ? new PendingResults(cluster) : null;
     }
 
     private void write(Client.Call call, String what) throws IOException {
@@ -108,7 +112,33 @@ public final class ResultRecords<T> {
         } else if (failsafe != null) {
             failsafe.patiently(id, () -> request.send(cluster.commitTimeout));
         } else {
-            request.send(cluster.commitTimeout);
+            sendOrKeep(id, result, request);
+        }
+    }
+
+    private void sendOrKeep(String id, ObjectNode result, FailsafeJob.Request request) throws IOException {
+        try {
+            request.send(cluster.checkpointTimeout());
+        } catch (HoldfastException e) {
+            if (pending == null || !(e.isTransient() || e.is("FENCED")) || !pending.keep(id, shortened(result))) {
+                throw e;
+            }
+            if (e.is("FENCED")) {
+                cluster.recovery.leaveCleanup(id);
+            }
+        }
+    }
+
+    /** Flink exits unless it learns that an ended job has no result yet. The write of the result decides instead. */
+    private JsonNode findOrAssumeNone(String id) throws IOException {
+        boolean mayAssume = pending != null && pending.covers(id);
+        try {
+            return mayAssume && cluster.leadership() == null ? MissingNode.getInstance() : cluster.find(path(id), cluster.commitTimeout);
+        } catch (HoldfastException e) {
+            if (!mayAssume || !e.isTransient()) {
+                throw e;
+            }
+            return MissingNode.getInstance();
         }
     }
 
@@ -126,7 +156,9 @@ public final class ResultRecords<T> {
     }
 
     public void markClean(String id) throws IOException {
-        markClean(id, keep);
+        if (pending == null || !cluster.recovery.isCleanupLeft(id)) {
+            markClean(id, keep);
+        }
     }
 
     private void markClean(String id, boolean keep) throws IOException {
@@ -153,7 +185,7 @@ public final class ResultRecords<T> {
         if (failsafe != null && failsafe.isDaemonAway()) {
             throw failsafe.unavailable("the submission of job " + id);
         }
-        return cluster.find(path(id), cluster.commitTimeout);
+        return failsafe == null ? findOrAssumeNone(id) : cluster.find(path(id), cluster.commitTimeout);
     }
 
     /** Dirty or clean. */
@@ -195,6 +227,9 @@ public final class ResultRecords<T> {
     /** {@code check} throws for a result that would stop the dispatcher. */
     Set<T> dirty(Consumer<T> check) throws IOException {
         cluster.deployment.declare();
+        if (pending != null && cluster.leadership() != null) {
+            pending.report((id, result) -> write(new Client.Call("PUT", path(id)).json(Client.object().set("result", result)), "result " + id));
+        }
         Set<T> results = new HashSet<>();
         for (JsonNode each : cluster.read(cluster.path + "/" + kind + "?state=dirty").path(kind)) {
             String id = each.path("id").asText();

@@ -60,6 +60,11 @@ final class RunFiles {
         return runs.computeIfAbsent(job, absent -> UUID.randomUUID().toString().replace("-", ""));
     }
 
+    /** Null: this process does not know the job's run. */
+    String knownRun(String job) {
+        return runs.get(job);
+    }
+
     /** Call after the run file is written. */
     void storeOrigin(String job, String store, String run, Leadership fence) throws IOException {
         ObjectNode origin = Client.object().put("store_id", store).put("run", run);
@@ -104,7 +109,7 @@ final class RunFiles {
         String remedy = isReplaced
                 ? "To run the later version, stop the JobManagers, run `holdfast jobs delete " + cluster.label + " " + job
                         + "`, and submit it again"
-                : FlinkResults.remedy(cluster, "job", job);
+                : FlinkResults.remedyIfEnded(cluster, job);
         return state + ". " + remedy + ". To run the stored job instead, set " + HoldfastOptions.ALLOW_OLDER.key() + ": true";
     }
 }

@@ -163,6 +163,10 @@ final class SubmissionRecords {
         return blobs("/job_" + job);
     }
 
+    Path directoryOfNoJob() {
+        return blobs("/no_job");
+    }
+
     /** As in Flink's BlobUtils, the percent-encoded URI is used as a literal path. */
     private Path blobs(String below) {
         return new Path(HighAvailabilityServicesUtils.getClusterHighAvailableStoragePath(cluster.configuration).toUri() + "/blob" + below);

@@ -166,31 +166,40 @@ class FaultTest extends Leading {
     }
 
     @Test
-    void cleanup_of_an_earlier_leadership_ends_and_removes_only_the_graph_of_an_ended_job() throws Exception {
+    void graph_removal_of_an_earlier_leadership_ends_and_removes_nothing() throws Exception {
         String name = JOB.toHexString();
         PayloadStore<JobGraph> old = new PayloadStore<>(cluster, "graphs");
         old.addAndLock(name, new JobGraph(JOB, "job"));
         daemon.bounce();
         events.expect("grant", "revoke", "grant");
         assertTrue(old.releaseAndTryRemove(name) && daemon.hasPayload("graphs", name));
-        daemon.putResult(name, "{}");
-        assertTrue(old.releaseAndTryRemove(name) && !daemon.hasPayload("graphs", name));
     }
 
     @Test
-    void repeated_cleanup_of_an_earlier_leadership_spares_a_later_job_with_its_id() throws Exception {
+    void fenced_cleanup_ends_and_leaves_the_result_dirty_for_the_next_dispatcher() throws Exception {
+        String name = JOB.toHexString();
         add(store(), 1);
-        for (boolean hasEnded : new boolean[] {false, true}) {
-            daemon.fault(Fault.FENCED, "DELETE /v1/clusters/default/test/jobs", 1);
-            Leadership before = cluster.leadership();
-            assertThrows(HoldfastException.class, () -> cluster.recovery.cleanUp(JOB));
-            Await.until("a new leadership", () -> cluster.leadership() != null && !before.same(cluster.leadership()));
-            if (hasEnded) {
-                daemon.putResult(JOB.toHexString(), "{}");
-            }
-            cluster.recovery.cleanUp(JOB);
-            assertEquals(hasEnded ? List.of() : List.of(1L), daemon.checkpoints(JOB.toHexString()));
-        }
+        daemon.putResult(name, "{}");
+        daemon.fault(Fault.FENCED, "DELETE /v1/clusters/default/test/jobs", 1);
+        cluster.recovery.cleanUp(JOB);
+        events.expect("grant", "revoke", "grant");
+        ResultStore.ofJobs(cluster).markClean(name);
+        assertEquals(List.of("dirty", List.of(1L)), List.of(daemon.result(name), daemon.checkpoints(name)));
+        cluster.recovery.cleanUp(JOB);
+        ResultStore.ofJobs(cluster).markClean(name);
+        assertEquals(List.of("tombstone", List.of()), List.of(daemon.result(name), daemon.checkpoints(name)));
+    }
+
+    @Test
+    void repeated_cleanup_spares_a_job_that_a_later_leadership_has_with_its_id() throws Exception {
+        add(store(), 1);
+        daemon.fault(Fault.UNAVAILABLE, "DELETE /v1/clusters/default/test/jobs", Integer.MAX_VALUE);
+        assertThrows(HoldfastException.class, () -> cluster.recovery.cleanUp(JOB));
+        daemon.faults(request -> Fault.NONE);
+        daemon.bounce();
+        events.expect("grant", "revoke", "grant");
+        cluster.recovery.cleanUp(JOB);
+        assertEquals(List.of(1L), daemon.checkpoints(JOB.toHexString()));
     }
 
     @Test
