@@ -28,6 +28,9 @@ import java.util.concurrent.TimeoutException;
  * <p>A failure is never kept in this way, because a replaced leader takes a job for failed that its successor is running.
  */
 final class PendingResults {
+    /** How long each request to the daemon may delay the write of the file. */
+    static final Duration PATIENCE = Duration.ofSeconds(1);
+
     private static final Logger LOG = LoggerFactory.getLogger(PendingResults.class);
     /** Followed by the run's ID. Cleanups treat the file as a JAR of no job, which they keep until its cluster has ended. */
     private static final String PREFIX = "blob_holdfast_result-";
@@ -44,22 +47,43 @@ final class PendingResults {
         return cluster.submissions.runs.knownRun(job) != null;
     }
 
+    boolean accepts(String job, ObjectNode result) {
+        return covers(job) && result.path("application-status").asText().matches("SUCCEEDED|CANCELED");
+    }
+
     /** False: the result is not kept. */
     boolean keep(String job, ObjectNode result) {
         String run = cluster.submissions.runs.knownRun(job);
-        if (run == null || !result.path("application-status").asText().matches("SUCCEEDED|CANCELED")) {
+        if (run == null) {
             return false;
         }
         ObjectNode content = Client.object().put("format", 1).put("job", job).put("run", run).put("ended_ms", System.currentTimeMillis());
-        Path file = new Path(cluster.submissions.directoryOfNoJob(), PREFIX + run);
+        Path file = fileOf(run);
         try (OutputStream out = file.getFileSystem().create(file, FileSystem.WriteMode.OVERWRITE)) {
             out.write(Client.JSON.writeValueAsBytes(content.set("result", result)));
         } catch (IOException | RuntimeException e) {
             LOG.error("Holdfast: the result of job {} cannot be written to {} either: {}", job, file, e.toString());
             return false;
         }
-        LOG.warn("Holdfast: job {} has ended, but holdfastd has not accepted its result. The next leader reports it from {}", job, file);
+        LOG.warn("Holdfast: job {} has ended, but holdfastd has not accepted its result, which waits in {}", job, file);
         return true;
+    }
+
+    /** Call if the daemon has stored the result after all. */
+    void delete(String job) {
+        delete(fileOf(cluster.submissions.runs.knownRun(job)));
+    }
+
+    private Path fileOf(String run) {
+        return new Path(cluster.submissions.directoryOfNoJob(), PREFIX + run);
+    }
+
+    private static void delete(Path file) {
+        try {
+            file.getFileSystem().delete(file, false);
+        } catch (IOException e) {
+            LOG.warn("Holdfast: {} was not deleted: {}", file, e.toString());
+        }
     }
 
     /** Call before the dirty results are listed. */
@@ -70,11 +94,7 @@ final class PendingResults {
                 store.accept(job, (ObjectNode) each.getValue().path("result"));
                 LOG.info("Holdfast: job {} has ended during an outage, and is not recovered", job);
             }
-            try {
-                each.getKey().getFileSystem().delete(each.getKey(), false);
-            } catch (IOException e) {
-                LOG.warn("Holdfast: {} was not deleted: {}", each.getKey(), e.toString());
-            }
+            delete(each.getKey());
         }
     }
 

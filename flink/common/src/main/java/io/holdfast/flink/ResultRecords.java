@@ -12,9 +12,11 @@ import org.slf4j.Logger;
 import org.slf4j.LoggerFactory;
 
 import java.io.IOException;
+import java.time.Duration;
 import java.util.HashSet;
 import java.util.NoSuchElementException;
 import java.util.Set;
+import java.util.concurrent.ConcurrentHashMap;
 import java.util.function.Consumer;
 
 /** Results of jobs or of applications in Holdfast: an unreadable one is quarantined, the dispatcher goes on. */
@@ -39,6 +41,8 @@ public final class ResultRecords<T> {
     private final ObjectMapper mapper;
     /** Null: these are not the results of jobs. */
     private final PendingResults pending;
+    /** The jobs that an application has found ended. Their cleanup can finish before {@code main()} submits them again. */
+    private final Set<String> endedEarlier = ConcurrentHashMap.newKeySet();
 
     /**
      * {@code mapper} knows how Flink writes {@code type}; {@code kind} is the protocol's name.
@@ -116,16 +120,39 @@ public final class ResultRecords<T> {
         }
     }
 
+    /** The file is written early, because this process may not outlive the outage. */
     private void sendOrKeep(String id, ObjectNode result, FailsafeJob.Request request) throws IOException {
+        if (pending == null || !pending.accepts(id, result)) {
+            request.send(cluster.commitTimeout);
+            return;
+        }
+        HoldfastException refusal = trySend(request, PendingResults.PATIENCE);
+        if (refusal == null) {
+            return;
+        }
+        boolean isKept = pending.keep(id, shortened(result));
+        if (refusal.isTransient()) {
+            refusal = trySend(request, cluster.checkpointTimeout());
+        }
+        if (refusal == null) {
+            pending.delete(id);
+        } else if (!isKept) {
+            throw refusal;
+        } else if (refusal.is("FENCED")) {
+            cluster.recovery.leaveCleanup(id);
+        }
+    }
+
+    /** Null: the daemon has stored the result. */
+    private static HoldfastException trySend(FailsafeJob.Request request, Duration timeout) throws IOException {
         try {
-            request.send(cluster.checkpointTimeout());
+            request.send(timeout);
+            return null;
         } catch (HoldfastException e) {
-            if (pending == null || !(e.isTransient() || e.is("FENCED")) || !pending.keep(id, shortened(result))) {
+            if (!e.isTransient() && !e.is("FENCED")) {
                 throw e;
             }
-            if (e.is("FENCED")) {
-                cluster.recovery.leaveCleanup(id);
-            }
+            return e;
         }
     }
 
@@ -133,7 +160,8 @@ public final class ResultRecords<T> {
     private JsonNode findOrAssumeNone(String id) throws IOException {
         boolean mayAssume = pending != null && pending.covers(id);
         try {
-            return mayAssume && cluster.leadership() == null ? MissingNode.getInstance() : cluster.find(path(id), cluster.commitTimeout);
+            return mayAssume && cluster.leadership() == null ? MissingNode.getInstance()
+                    : cluster.find(path(id), mayAssume ? PendingResults.PATIENCE : cluster.commitTimeout);
         } catch (HoldfastException e) {
             if (!mayAssume || !e.isTransient()) {
                 throw e;
@@ -190,6 +218,9 @@ public final class ResultRecords<T> {
 
     /** Dirty or clean. */
     public boolean has(String id) throws IOException {
+        if (endedEarlier.contains(id)) {
+            return true;
+        }
         JsonNode record = get(id);
         return is("dirty", id, record) || is("clean", id, record);
     }
@@ -242,6 +273,9 @@ public final class ResultRecords<T> {
                 T result = mapper.treeToValue(each.path("result"), type);
                 check.accept(result);
                 results.add(result);
+                if (pending != null && cluster.isApplication()) {
+                    endedEarlier.add(id);
+                }
             } catch (IOException | RuntimeException e) {
                 LOG.error(
                         "Holdfast: {} {} cannot be read and is quarantined; the job has ended and is not restarted, but its cleanup is not "

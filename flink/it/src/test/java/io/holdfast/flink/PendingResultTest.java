@@ -73,6 +73,24 @@ class PendingResultTest extends Leading {
     }
 
     @Test
+    void an_application_does_not_submit_the_job_again_after_its_cleanup() throws Exception {
+        endDuringOutage(Fault.UNAVAILABLE, "SUCCEEDED");
+        leadAgain("execution.target", "embedded");
+        ResultRecords<JsonNode> results = results();
+        assertEquals(1, results.dirty().size());
+        results.markClean(NAME);
+        assertTrue(results.has(NAME));
+    }
+
+    @Test
+    void the_file_is_deleted_if_the_daemon_returns_in_time() throws Exception {
+        daemon.faults(request -> request.contains("/results/") && files().length == 0 ? Fault.UNAVAILABLE : Fault.NONE);
+        results().createDirty(NAME, result("CANCELED"));
+        assertEquals("dirty", daemon.result(NAME));
+        assertEquals(0, files().length);
+    }
+
+    @Test
     void a_fenced_leader_keeps_no_failure() {
         assertTrue(assertThrows(HoldfastException.class, () -> endDuringOutage(Fault.FENCED, "FAILED")).is("FENCED"));
         assertEquals(0, files().length);
