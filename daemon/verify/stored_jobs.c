@@ -166,9 +166,10 @@ void hf_stored_job_seek_newer_state(struct hf_service *service, const char *clus
     hf_hex_encode(service->store_id->bytes, sizeof service->store_id->bytes, search.store_id);
     search.has_other_entries = job->count == 0 && has_other_entries(ks, cluster, job->recovery.job);
     snprintf(data, sizeof data, "%s/jobs/%.32s", ref.path, job->recovery.job);
-    if (hf_job_origin_get(ks, data, info.storage_dir, &origin) &&
-        strcmp(origin.store_id, search.store_id) != 0)
-        memcpy(search.foreign_run, origin.run, sizeof search.foreign_run);
+    if (hf_job_origin_get(ks, data, info.storage_dir, &origin)) {
+        memcpy(search.run, origin.run, sizeof search.run);
+        search.is_foreign_run = strcmp(origin.store_id, search.store_id) != 0;
+    }
     search.store.made_ms = *service->store_made_ms;
     if (job->count > 0)
         hf_newer_state_set_checkpoint(&search, hf_text_or(job->recovery.object, ""),

@@ -78,8 +78,8 @@ static void seek_newer_state(struct hf_daemon_api api, const json_t *cluster, co
             keep(out, status == HF_FORBIDDEN ? "that requires a read-only token" : why.text);
     }
     hf_text_copy(search.store_id, sizeof search.store_id, hf_json_text(store, "store_id"));
-    if (strcmp(hf_json_text(origin, "store_id"), search.store_id) != 0)
-        hf_text_copy(search.foreign_run, sizeof search.foreign_run, hf_json_text(origin, "run"));
+    hf_text_copy(search.run, sizeof search.run, hf_json_text(origin, "run"));
+    search.is_foreign_run = strcmp(hf_json_text(origin, "store_id"), search.store_id) != 0;
     search.store = (struct hf_store_age){(uint64_t)hf_json_int(store, "store_made_ms"),
                                          (uint64_t)hf_json_int(store, "revision")};
     hf_newer_state_request(out, &search, hf_json_text(cluster, "storage_dir"),

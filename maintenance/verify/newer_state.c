@@ -53,8 +53,9 @@ void hf_newer_state_request(struct hf_job_recovery *job, const struct hf_newer_s
     if (storage_dir[0] == '\0' || search->store_id[0] == '\0')
         return;
     job->newer = *search;
-    if (search->has_checkpoint && search->completed_ms >= search->store.made_ms)
-        job->newer.foreign_run[0] = '\0';
+    if (search->run[0] == '\0' ||
+        (search->has_checkpoint && search->completed_ms >= search->store.made_ms))
+        job->newer.is_foreign_run = false;
     if ((search->has_checkpoint
              ? hf_is_from_backup(search->store, search->object.token, search->completed_ms)
              : !search->has_other_entries) &&
@@ -91,7 +92,7 @@ static enum hf_status on_file(void *arg, const struct hf_gc_entry *entry)
         hf_submission_record_store(name, l->foreign_store);
     if (hf_bytes_start_with(name, HF_BYTES_OF_STRING(RUN_FILE))) {
         l->has_run_file = true;
-        l->has_foreign_run |= strcmp(entry->path + strlen(RUN_FILE), l->search->foreign_run) == 0;
+        l->has_foreign_run |= strcmp(entry->path + strlen(RUN_FILE), l->search->run) == 0;
     }
     if (!hf_object_name_parse(name, &object.name))
         return HF_OK;
@@ -117,7 +118,7 @@ static bool list(struct hf_check *c, const char *uri, struct listing *l)
         status = files->ops->list(files, path, false, on_file, l, &why);
     if (status == HF_OK || (is_accessible && status == HF_NOT_FOUND))
         return true;
-    if (!l->search->has_checkpoint && l->search->foreign_run[0] == '\0' &&
+    if (!l->search->has_checkpoint && !l->search->is_foreign_run &&
         (!is_accessible || status == HF_FORBIDDEN))
         hf_check_note(c, "not checked for state in another metadata store: %s", why.text);
     else
@@ -247,6 +248,24 @@ static void check_run_file(struct hf_check *c, const struct hf_job_recovery *job
     hf_free(l.objects);
 }
 
+/* As in PendingResults.java, a failure of the storage does not count against the job. */
+static void check_pending_result(struct hf_check *c, const struct hf_job_recovery *job)
+{
+    char uri[HF_GC_FILES_PATH_MAX];
+    struct hf_gc_entry entry;
+
+    if (job->blob_dir != NULL &&
+        hf_gc_path(uri, NULL, "%s/no_job/blob_holdfast_result-%s", job->blob_dir, job->newer.run) ==
+            HF_OK &&
+        hf_files_by_uri_look(c->verifier->places, uri, &entry, &(struct hf_error){0}) == HF_OK &&
+        job->newer.completed_ms <= entry.modified_ms) {
+        hf_check_problem(c, HF_NOT_RESTORABLE, "",
+                         "job %s has ended during an outage, and its result waits on the storage",
+                         job->job);
+        hf_check_note(c, "start a JobManager of the cluster, which completes the cleanup");
+    }
+}
+
 void hf_check_newer_state(struct hf_check *c, const struct hf_job_recovery *job)
 {
     struct listing l = {.search = &job->newer};
@@ -261,7 +280,9 @@ void hf_check_newer_state(struct hf_check *c, const struct hf_job_recovery *job)
         else if (l.files > 0)
             check_other_store(c, job);
     }
-    if (job->newer.foreign_run[0] != '\0' && c->out->verdict == HF_RESTORABLE)
+    if (job->newer.run[0] != '\0' && c->out->verdict == HF_RESTORABLE)
+        check_pending_result(c, job);
+    if (job->newer.is_foreign_run && c->out->verdict == HF_RESTORABLE)
         check_run_file(c, job);
     hf_free(l.objects);
 }

@@ -14,8 +14,9 @@ struct hf_newer_state_search {
     /* "": there is no search. */
     char store_id[HF_STORE_ID_DIGITS + 1];
     struct hf_store_age store;
-    /* The run of the job's origin, if the job last ran on another store. Otherwise "". */
-    char foreign_run[HF_STORE_ID_DIGITS + 1];
+    /* Of the job's origin, or "". */
+    char run[HF_STORE_ID_DIGITS + 1];
+    bool is_foreign_run; /* the job last ran on another store */
     /* The store has a discard or a quarantined run of the job, which explains its objects. */
     bool has_other_entries;
     /* Of the job's newest checkpoint in the store. */

@@ -126,6 +126,17 @@ class NewerState(Checks, SerializedScenario):
         undo = self.holdfast("undo", self.undo_id(deletion))
         self.assertEqual([(each.code, "submitted again" in each.output) for each in (export, undo)], [(10, True)] * 2)
 
+    def test_a_job_whose_result_waits_on_the_storage_is_not_exported(self):
+        for storage in {}, {"in_bucket": True}:
+            with self.subTest(storage):
+                self.start_run(**storage)
+                self.job.suspend()
+                self.storage.write(f"{self.storage.ha_directory}/orders/blob/no_job/blob_holdfast_result-{RUN}", b"{}")
+                self.storage.snapshot()
+                code, reason, _ = self.verify()
+                self.assertEqual((code, "during an outage" in reason, self.fleet()[0]), (10, True, 10))
+                self.assertEqual(self.holdfast("export", f"{self.sandbox.work}/export", "--from", "holdfast", "--cluster-id", "orders").code, 10)
+
     def test_the_store_on_which_a_job_last_ran_needs_no_run_file(self):
         self.start_run()
         self.job.suspend()
