@@ -27,6 +27,11 @@ final class SynchronousResults extends AbstractThreadsafeJobResultStore {
     }
 
     @Override
+    public boolean hasJobResultEntry(JobID job) throws IOException {
+        return records.has(job.toHexString());
+    }
+
+    @Override
     protected boolean hasDirtyJobResultEntryInternal(JobID job) throws IOException {
         return records.has(job.toHexString(), "dirty");
     }
