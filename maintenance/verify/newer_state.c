@@ -248,17 +248,24 @@ static void check_run_file(struct hf_check *c, const struct hf_job_recovery *job
     hf_free(l.objects);
 }
 
-/* As in PendingResults.java, a failure of the storage does not count against the job. */
+/* See PendingResults.java. Nothing else about the job may require access to this storage. */
 static void check_pending_result(struct hf_check *c, const struct hf_job_recovery *job)
 {
     char uri[HF_GC_FILES_PATH_MAX];
     struct hf_gc_entry entry;
+    struct hf_error why = {0};
 
-    if (job->blob_dir != NULL &&
-        hf_gc_path(uri, NULL, "%s/no_job/blob_holdfast_result-%s", job->blob_dir, job->newer.run) ==
-            HF_OK &&
-        hf_files_by_uri_look(c->verifier->places, uri, &entry, &(struct hf_error){0}) == HF_OK &&
-        job->newer.completed_ms <= entry.modified_ms) {
+    if (job->blob_dir == NULL || hf_gc_path(uri, NULL, "%s/no_job/blob_holdfast_result-%s",
+                                            job->blob_dir, job->newer.run) != HF_OK)
+        return;
+    const enum hf_status status = hf_files_by_uri_look(c->verifier->places, uri, &entry, &why);
+    if (status == HF_INVALID || status == HF_FORBIDDEN) {
+        hf_check_note(c, "not checked for an end during an outage: %s", why.text);
+    } else if (status != HF_OK && status != HF_NOT_FOUND) {
+        hf_check_problem(c, HF_NOT_CHECKED, uri, "was not checked for an end during an outage: %s",
+                         why.text);
+    } else if (status == HF_OK && job->newer.completed_ms / 1000 <= entry.modified_ms / 1000) {
+        /* A bucket's times have whole seconds. */
         hf_check_problem(c, HF_NOT_RESTORABLE, "",
                          "job %s has ended during an outage, and its result waits on the storage",
                          job->job);

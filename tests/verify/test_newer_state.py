@@ -137,6 +137,14 @@ class NewerState(Checks, SerializedScenario):
                 self.assertEqual((code, "during an outage" in reason, self.fleet()[0]), (10, True, 10))
                 self.assertEqual(self.holdfast("export", f"{self.sandbox.work}/export", "--from", "holdfast", "--cluster-id", "orders").code, 10)
 
+    def test_a_failed_search_for_a_waiting_result_is_not_hidden(self):
+        self.start_run()
+        self.job.suspend()
+        directory = f"{self.storage.ha_directory}/orders/blob/no_job"
+        os.symlink(directory, directory)
+        code, reason, notes = self.verify()
+        self.assertIn("not checked for an end during an outage", f"{reason} {notes}", code)
+
     def test_the_store_on_which_a_job_last_ran_needs_no_run_file(self):
         self.start_run()
         self.job.suspend()
