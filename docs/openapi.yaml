@@ -3209,6 +3209,7 @@ paths:
                   quarantine: {type: string, nullable: true}
                   trash: {type: string}
                   first: {type: boolean}
+                  deleted_ms: {type: integer}
                   revision: {type: integer}
                 additionalProperties: true
         default:

@@ -118,10 +118,10 @@ static void data_move(struct hf_edit e, const char *from, const char *to, const 
     }
 }
 
-bool hf_cluster_is_deleted(struct hf_keyspace ks, const struct hf_cluster_ref *ref, char out_id[33])
+static bool latest_deletion(struct hf_keyspace ks, const struct hf_cluster_ref *ref,
+                            char out_id[33])
 {
     struct deletion deletion;
-    struct hf_entry entry;
     struct hf_walk walk;
     uint64_t newest = 0;
 
@@ -133,7 +133,24 @@ bool hf_cluster_is_deleted(struct hf_keyspace ks, const struct hf_cluster_ref *r
             memcpy(out_id, deletion.id, sizeof deletion.id);
         }
     }
-    return newest > 0 && !hf_key_get(ks, hf_key_of(ref->path, "/leader").text, &entry) &&
+    return newest > 0;
+}
+
+uint64_t hf_cluster_deleted_ms(struct hf_keyspace ks, const struct hf_cluster_ref *ref)
+{
+    struct hf_trash_info info;
+    char id[33];
+
+    return latest_deletion(ks, ref, id) && hf_catalog_trash_get(ks, id, &info) ? info.deleted_ms
+                                                                               : 0;
+}
+
+bool hf_cluster_is_deleted(struct hf_keyspace ks, const struct hf_cluster_ref *ref, char out_id[33])
+{
+    struct hf_entry entry;
+
+    return latest_deletion(ks, ref, out_id) &&
+           !hf_key_get(ks, hf_key_of(ref->path, "/leader").text, &entry) &&
            !hf_any_below(ks, hf_key_of(ref->path, "/former/").text) && !has_data(ks, ref->path, "");
 }
 

@@ -53,6 +53,8 @@ bool hf_deletion_get(struct hf_keyspace ks, const char *cluster_path, const char
 /* The registration that the cluster has after the trash entry is restored. */
 bool hf_deletion_registration(struct hf_keyspace ks, const struct hf_cluster_ref *ref,
                               const char *id, struct hf_cluster_info *out);
+/* The time of the cluster's latest deletion that is still in the trash, or 0. */
+uint64_t hf_cluster_deleted_ms(struct hf_keyspace ks, const struct hf_cluster_ref *ref);
 /* Whether the cluster was deleted and has had no leader or data since. out_id receives the trash ID
  * of its latest deletion. */
 bool hf_cluster_is_deleted(struct hf_keyspace ks, const struct hf_cluster_ref *ref,

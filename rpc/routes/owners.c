@@ -8,6 +8,7 @@
 #include "rpc/routes/trashed_jars.h"
 #include "base/log.h"
 #include "rpc/rpc_state.h"
+#include "store/catalog_deletion.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -197,6 +198,7 @@ void hf_handler_deployment(struct hf_call *call)
     snprintf(deployment.job, sizeof deployment.job, "%s", job);
     snprintf(deployment.id, sizeof deployment.id, "%s", id);
     hf_call_trash_id(call, quarantine);
+    const uint64_t deleted_ms = hf_cluster_deleted_ms(hf_call_pending(call), &call->ref);
     enum hf_status status =
         hf_catalog_deployment_declare(hf_call_edit(call), &deployment, marker, quarantine,
                                       call->service->ops->wall_ms(call->service), &report);
@@ -215,6 +217,7 @@ void hf_handler_deployment(struct hf_call *call)
     bool is_trashed = deployment.flags.is_trashed;
     hf_call_commit(
         call, status,
-        json_pack("{s:s?, s:s*, s:o*}", "quarantine", is_trashed ? NULL : set, "trash",
-                  is_trashed ? set : NULL, "first", report.is_first ? json_true() : NULL));
+        json_pack("{s:s?, s:s*, s:o*, s:I}", "quarantine", is_trashed ? NULL : set, "trash",
+                  is_trashed ? set : NULL, "first", report.is_first ? json_true() : NULL,
+                  "deleted_ms", (json_int_t)deleted_ms));
 }

@@ -29,6 +29,8 @@ final class Deployment {
     private final Cluster cluster;
     private final ObjectNode identity = Client.object();
     private Leadership declaredUnder;
+    /** The daemon's time of the cluster's latest deletion, or 0. Null: the daemon does not report it. */
+    private volatile Long deletedMs;
 
     /** Reads the settings now: Flink later writes a derived job ID into the same configuration. */
     Deployment(Cluster cluster) {
@@ -43,9 +45,16 @@ final class Deployment {
                 .ifPresent(path -> identity.put("id", UUID.nameUUIDFromBytes(path.getBytes(StandardCharsets.UTF_8)).toString()));
     }
 
-    /** Equal for the JobManagers of one deployment. */
-    String identity() {
-        return identity.toString();
+    /** Adds to an application's waiting result what {@link #isOwn} compares. */
+    ObjectNode sign(ObjectNode result) {
+        return result.put("deployment", identity.toString()).put("deleted_ms", deletedMs);
+    }
+
+    /** A deployment after the cluster's deletion can have the same identity, and its application the same ID. */
+    boolean isOwn(JsonNode result) {
+        Long deleted = deletedMs;
+        return result.path("deployment").asText().equals(identity.toString())
+                && (deleted == null || deleted <= result.path("deleted_ms").asLong(result.path("ended_ms").asLong()));
     }
 
     /** Call before listing anything that the dispatcher recovers. One request per leadership; none in a session cluster. */
@@ -61,9 +70,7 @@ final class Deployment {
         cluster.pending.reportJobsOrFail();
         try {
             JsonNode answer = cluster.operator.usesMarker ? putWithMarker(now) : put(identity, now);
-            if (answer.path("first").asBoolean()) {
-                cluster.pending.discardApplications();
-            }
+            deletedMs = answer.has("deleted_ms") ? answer.get("deleted_ms").asLong() : null;
             if (answer.path("trash").isTextual()) {
                 LOG.warn("Holdfast: the operator has deleted {}, so the HA data of the previous deployment is in the trash. To move it to "
                         + "a quarantine, run: holdfast clusters undo {}", cluster.marker, answer.get("trash").asText());

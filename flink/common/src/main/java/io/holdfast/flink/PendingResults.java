@@ -21,7 +21,6 @@ import java.util.Collection;
 import java.util.LinkedHashMap;
 import java.util.List;
 import java.util.Map;
-import java.util.Set;
 import java.util.concurrent.ConcurrentHashMap;
 import java.util.concurrent.ExecutionException;
 import java.util.concurrent.Future;
@@ -86,8 +85,7 @@ final class PendingResults {
 
     /** False: the result is not kept. */
     boolean keepApplication(String id, ObjectNode result) {
-        ObjectNode head = Client.object().put("application", id).put("deployment", cluster.deployment.identity());
-        return write(fileOf(id), "application " + id, head, result);
+        return write(fileOf(id), "application " + id, cluster.deployment.sign(Client.object().put("application", id)), result);
     }
 
     /** Call if the daemon has stored the result after all. */
@@ -247,18 +245,11 @@ final class PendingResults {
     void reportApplications(BiConsumerWithException<String, ObjectNode, IOException> store) throws IOException {
         for (Map.Entry<String, JsonNode> each : search().readable("application").entrySet()) {
             JsonNode pending = each.getValue();
-            if (!cluster.isApplication() || pending.path("deployment").asText().equals(cluster.deployment.identity())) {
+            if (!cluster.isApplication() || cluster.deployment.isOwn(pending)) {
                 store.accept(pending.path("application").asText(), (ObjectNode) pending.path("result"));
             }
             delete(fileOf(each.getKey()));
         }
-    }
-
-    /** Call if the daemon knows no earlier deployment. The cluster was then deleted, and its new application has the same ID. */
-    void discardApplications() throws IOException {
-        Set<String> ids = search().readable("application").keySet();
-        ids.forEach(this::deleteApplication);
-        search().forget(ids);
     }
 
     /** Null: the job has no waiting result, or {@link #hasReported} it. This costs a request only if the search has failed or found one. */
@@ -377,12 +368,6 @@ final class PendingResults {
                 files = found;
             }
             return null;
-        }
-
-        synchronized void forget(Set<String> ids) {
-            if (files != null) {
-                files.keySet().removeAll(ids);
-            }
         }
 
         synchronized boolean excludes(String run) throws InterruptedIOException {

@@ -106,6 +106,7 @@ final class FakeDaemon implements AutoCloseable {
     private long fence;
     private long revision;
     volatile long storeMadeMs;
+    volatile long deletedMs;
     private boolean silent;
     volatile long ttl = 15000;
     /** Where requests of {@link Fault#MEET} wait for one another. */
@@ -540,6 +541,7 @@ final class FakeDaemon implements AutoCloseable {
                 }
                 if (what.equals("deployment")) {
                     declared = json;
+                    out.put("first", true).put("deleted_ms", deletedMs);
                 }
                 out.set("quarantine", quarantines.path(0).get("id"));
                 out.set("quarantines", quarantines);

@@ -248,19 +248,33 @@ class PendingResultTest extends Leading {
         assertEquals(1, files().length);
     }
 
+    /** Whether the next leader reports the result. The daemon has no record of the first deployment, as with an empty store. */
+    private boolean endsApplication(String nextPath, long deletedBefore, long deletedAfter) throws Exception {
+        daemon.deletedMs = deletedBefore;
+        leadAgain("execution.target", "embedded", "job-result-store.storage-path", "file:///first");
+        cluster.deployment.declare();
+        daemon.faults(request -> request.contains("/application-results/") ? Fault.UNAVAILABLE : Fault.NONE);
+        new ResultRecords<>(cluster, "application-results", true, null, JsonNode.class, Client.JSON)
+                .createDirty(NAME, Client.object().put("application-state", "CANCELED"));
+        daemon.faults(request -> Fault.NONE);
+        daemon.deletedMs = deletedAfter;
+        leadAgain("execution.target", "embedded", "job-result-store.storage-path", nextPath);
+        cluster.deployment.declare();
+        List<String> reported = new ArrayList<>();
+        cluster.pending.reportApplications((id, result) -> reported.add(id));
+        assertEquals(0, files().length);
+        return reported.contains(NAME);
+    }
+
     @Test
     void the_result_of_an_application_waits_for_its_own_deployment() throws Exception {
-        for (String path : List.of("file:///first", "file:///second")) {
-            leadAgain("execution.target", "embedded", "job-result-store.storage-path", "file:///first");
-            daemon.faults(request -> request.contains("/application-results/") ? Fault.UNAVAILABLE : Fault.NONE);
-            new ResultRecords<>(cluster, "application-results", true, null, JsonNode.class, Client.JSON)
-                    .createDirty(NAME, Client.object().put("application-state", "CANCELED"));
-            daemon.faults(request -> Fault.NONE);
-            leadAgain("execution.target", "embedded", "job-result-store.storage-path", path);
-            List<String> reported = new ArrayList<>();
-            cluster.pending.reportApplications((id, result) -> reported.add(id));
-            assertEquals(path.endsWith("first") ? List.of(NAME) : List.of(), reported);
-            assertEquals(0, files().length);
-        }
+        assertTrue(endsApplication("file:///first", 0, 0));
+        assertFalse(endsApplication("file:///second", 0, 0));
+    }
+
+    @Test
+    void only_a_later_deletion_voids_the_result_of_an_application_whatever_the_clocks_show() throws Exception {
+        assertFalse(endsApplication("file:///first", 0, 1));
+        assertTrue(endsApplication("file:///first", Long.MAX_VALUE, Long.MAX_VALUE));
     }
 }
