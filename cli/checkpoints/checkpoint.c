@@ -4,7 +4,7 @@
 #include "cli/common/output.h"
 #include "gc/sweep/checkpoints.h"
 #include "maintenance/executor/pins.h"
-#include "maintenance/inventory/failsafe_records.h"
+#include "maintenance/roots/failsafe_records.h"
 #include "maintenance/roots/checkpoint_object.h"
 
 #include <string.h>

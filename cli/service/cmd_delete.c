@@ -19,7 +19,7 @@
 #include "cli/common/yarn_check.h"
 #include "cli/common/table.h"
 #include "cli/service/retire.h"
-#include "maintenance/inventory/waiting_result.h"
+#include "maintenance/roots/waiting_result.h"
 #include "maintenance/orphans/pending_notes.h"
 
 #include <string.h>
@@ -51,6 +51,7 @@ static const char *next_start_cell(const json_t *job, char *out)
 {
     const json_t *checkpoint = json_object_get(job, "checkpoint");
     bool is_quarantined = hf_cli_text(json_object_get(job, "graph"), "quarantined", NULL) != NULL;
+    const bool may_have_ended = json_object_get(job, "end_not_checked") != NULL;
 
     if (json_object_get(job, "result_waits") != NULL)
         return "not recovered: it has ended during an outage";
@@ -63,12 +64,14 @@ static const char *next_start_cell(const json_t *job, char *out)
     if (json_is_true(json_object_get(job, "from_backup")))
         return "restarts unless it has ended since the backup";
     if (!json_is_object(checkpoint))
-        return is_quarantined ? "restarts if readable; no checkpoint"
-                              : "restarts from its restore path, if any";
+        return is_quarantined   ? "restarts if readable; no checkpoint"
+               : may_have_ended ? "restarts unless it has ended"
+                                : "restarts from its restore path, if any";
     snprintf(out, HF_CLI_CELL_SIZE, "resumes from checkpoint %lld%s",
              (long long)hf_json_int(checkpoint, "id"),
              is_from_backup(job) ? " unless a newer one exists"
              : is_quarantined    ? " if readable"
+             : may_have_ended    ? " unless it has ended"
                                  : "");
     return out;
 }
@@ -104,6 +107,9 @@ static void print_jobs(struct hf_cli *cli, const json_t *jobs)
             hf_cli_print(cli->out, "latest %scheckpoint of %.8s: %s\n",
                          has_unread_records(job) ? "reported " : "", hf_cli_text(job, "id", ""),
                          path);
+        if (json_object_get(job, "savepoint") != NULL)
+            hf_cli_print(cli->out, "latest savepoint of %.8s: %s\n", hf_cli_text(job, "id", ""),
+                         hf_cli_text(job, "savepoint", ""));
     }
 }
 
@@ -167,6 +173,16 @@ static void print_plan(struct hf_cli *cli, const json_t *plan, const char *clust
                      hf_cli_access_text(cli, HF_ACCESS_DAEMON, (char[HF_CLI_ACCESS_SIZE]){0}));
 }
 
+/* `end` is as "unreported" of hf_failsafe_records_add. */
+static void end_apply(json_t *job, const json_t *end)
+{
+    json_t *savepoint = json_object_get(json_object_get(end, "savepoint"), "path");
+
+    json_object_set_new(job, "recovered", json_false());
+    if (savepoint != NULL)
+        json_object_set(job, "savepoint", savepoint);
+}
+
 /* Updates the jobs of a plan to what the next leader would adopt from failsafe mode. The deletion itself
  * needs no access to the storage, so a failure only leaves the jobs unchanged. */
 static void records_apply(struct hf_cli *cli, const char *cluster, const json_t *jobs)
@@ -194,39 +210,44 @@ static void records_apply(struct hf_cli *cli, const char *cluster, const json_t 
                                           "path", hf_json_text(newest, "pointer"), "completed_ms",
                                           hf_json_int(newest, "completed_ms")));
         if (result != NULL)
-            json_object_set_new(job, "recovered", json_false());
+            end_apply(job, json_object_get(lists, "unreported"));
     }
 }
 
-/* The same for the results that wait on the storage. */
+/* The same for the results that wait on the storage. After one failure, the other jobs are not checked. */
 static void results_apply(struct hf_cli *cli, const char *cluster, const json_t *jobs)
 {
     struct hf_gc_evidence storage = {0};
     json_auto_t *about = NULL;
-    bool is_open = false;
-    struct hf_error why;
+    struct hf_error why = {0};
     enum hf_status status = HF_OK;
 
-    for (size_t i = 0; status == HF_OK && i < json_array_size(jobs); i++) {
+    for (size_t i = 0; i < json_array_size(jobs); i++) {
         json_t *job = json_array_get(jobs, i);
         const char *id = hf_cli_text(job, "id", "");
         json_auto_t *lists = NULL;
         json_auto_t *waiting = NULL;
         if (!json_is_true(json_object_get(job, "recovered")))
             continue;
-        status = hf_cli_get_at(cli, &lists, &why, "%s/jobs/%s/checkpoints", cluster, id);
-        if (json_object_get(lists, "origin") == NULL)
+        if (status == HF_OK)
+            status = hf_cli_get_at(cli, &lists, &why, "%s/jobs/%s/checkpoints", cluster, id);
+        if (status == HF_OK && json_object_get(lists, "origin") == NULL)
             continue;
-        if (!is_open && (status = hf_cli_get_at(cli, &about, &why, "%s", cluster)) == HF_OK)
+        if (status == HF_OK && about == NULL &&
+            (status = hf_cli_get_at(cli, &about, &why, "%s", cluster)) == HF_OK)
             status =
                 hf_gc_evidence_open(cli, hf_cli_text(about, "storage_dir", ""), &storage, &why);
-        is_open = true;
         if (status == HF_OK)
             status = hf_waiting_result_of_job(&storage.storages, about, id, lists, &waiting, &why);
-        if (waiting != NULL)
-            json_object_update_new(
-                job, json_pack("{s:b, s:b}", "recovered", false, "result_waits", true));
+        if (waiting != NULL) {
+            end_apply(job, waiting);
+            json_object_set_new(job, "result_waits", json_true());
+        } else if (status != HF_OK) {
+            json_object_set_new(job, "end_not_checked", json_true());
+        }
     }
+    if (status != HF_OK)
+        hf_cli_warn("%s", why.text);
     hf_gc_evidence_release(&storage);
 }
 

@@ -14,6 +14,11 @@ bool hf_is_fallback_records(struct hf_bytes directory)
            memcmp(directory.data + directory.size - size, name, size) == 0;
 }
 
+bool hf_is_waiting_result(struct hf_bytes name)
+{
+    return hf_bytes_start_with(name, HF_BYTES_OF_STRING(HF_WAITING_RESULT_PREFIX));
+}
+
 bool hf_is_run_file(const char *name)
 {
     return strncmp(name, HF_RUN_FILE_PREFIX, strlen(HF_RUN_FILE_PREFIX)) == 0;

@@ -9,6 +9,8 @@
 #define HF_SUBMISSION_RECORD_PREFIX "blob_holdfast-"
 /* The empty run file beside a record (RunFiles.java). The ID of the run follows. */
 #define HF_RUN_FILE_PREFIX "blob_holdfast_run-"
+/* A result in blob/no_job that the daemon has not received (maintenance/roots/waiting_result.h). */
+#define HF_WAITING_RESULT_PREFIX "blob_holdfast_result-"
 enum { HF_STORE_ID_DIGITS = 32 };
 
 /* A directory beside a job's snapshots that has the layout of high-availability.storageDir, and contains only records. */
@@ -30,6 +32,7 @@ enum hf_submission_record {
 
 /* A run file can be written long after the submission, so unlike a JAR it does not date one. */
 bool hf_is_run_file(const char *name);
+bool hf_is_waiting_result(struct hf_bytes name);
 
 enum hf_submission_record hf_submission_record_of(struct hf_bytes name,
                                                   const struct hf_store_ids *stores);

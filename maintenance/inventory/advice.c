@@ -401,10 +401,11 @@ static void check_final_savepoint(const struct advising *a, const char *folder)
 
     if (evidence == NULL)
         return;
-    hf_error_set(&a->out->missed_savepoint, HF_UNAVAILABLE,
-                 "the job may have been stopped with a savepoint that was not found, because %s. "
-                 "Specify the directory of its savepoints with --folder",
-                 evidence);
+    hf_error_set(
+        &a->out->missed_savepoint, HF_UNAVAILABLE,
+        "the job may have been stopped with a savepoint that was not found, because %.360s. "
+        "Specify the directory of its savepoints with --folder",
+        evidence);
     if (s->chosen != NULL ||
         (newest_of(s) != NULL && a->job->run != NULL && !a->job->is_unfinished))
         doubt(a, &a->out->missed_savepoint);
@@ -486,8 +487,8 @@ static void check_backup(const struct advising *a, const char *folder)
         struct hf_verifier *verifier = hf_verifier_new(a->inventory->places);
         struct hf_verification v;
         hf_verify_newer_state(verifier, a->job->recovery, &v);
-        is_outdated = v.verdict != HF_RESTORABLE;
-        if (is_outdated)
+        is_outdated = v.verdict != HF_RESTORABLE && !v.is_about_end;
+        if (v.verdict != HF_RESTORABLE)
             json_array_append_new(s->warnings, json_string(v.reason.text));
         hf_verification_release(&v);
         hf_verifier_free(verifier);

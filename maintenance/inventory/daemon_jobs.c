@@ -6,11 +6,11 @@
 #include "loop/clock.h"
 #include "maintenance/inventory/daemon_recovery.h"
 #include "maintenance/inventory/daemon_znodes.h"
-#include "maintenance/inventory/failsafe_records.h"
+#include "maintenance/roots/failsafe_records.h"
 #include "maintenance/inventory/other_runs.h"
 #include "maintenance/inventory/resources.h"
 #include "maintenance/inventory/stock_flink.h"
-#include "maintenance/inventory/waiting_result.h"
+#include "maintenance/roots/waiting_result.h"
 #include "maintenance/migrate/id_counter.h"
 #include "maintenance/orphans/archive.h"
 #include "maintenance/roots/checkpoint_object.h"
@@ -332,8 +332,8 @@ static enum hf_status visit_stored(struct cluster *c, json_t *stored, struct hf_
     if (!has_records && job.is_unfinished &&
         !hf_job_directory_of(hf_json_text(json_array_get(recorded, 0), "path"), id, resumed))
         job.history.not_checked = unread.text;
-    else if (!is_end_checked && job.is_unfinished && !runs)
-        job.history.not_checked = unread_end.text;
+    if (!is_end_checked && job.is_unfinished)
+        job.unchecked_end = unread_end.text;
     json_auto_t *assumption = assume_directory(c, &job.history, resumed);
     job.history.assumption = json_string_value(assumption);
     job.recovery = read_recovery(c, stored, runs, &recovery) ? &recovery : NULL;

@@ -4,7 +4,7 @@
 #include "base/text.h"
 #include "gc/formats/ha_files.h"
 #include "gc/recovery_choice.h"
-#include "maintenance/inventory/failsafe_records.h"
+#include "maintenance/roots/failsafe_records.h"
 #include "maintenance/orphans/archive.h"
 #include "maintenance/roots/checkpoint_object.h"
 
@@ -87,6 +87,15 @@ static void seek_newer_state(struct hf_daemon_api api, const json_t *cluster, co
                                          (uint64_t)hf_json_int(store, "revision")};
     hf_newer_state_request(out, &search, hf_json_text(cluster, "storage_dir"),
                            hf_json_text(cluster, "cluster"));
+}
+
+/* For a job with a connected leader. */
+static void seek_end(const json_t *lists, const json_t *newest, struct hf_job_recovery *out)
+{
+    out->newer.is_connected = true;
+    out->newer.completed_ms = (uint64_t)hf_json_int(newest, "completed_ms");
+    hf_text_copy(out->newer.run, sizeof out->newer.run,
+                 hf_json_text(json_object_get(lists, "origin"), "run"));
 }
 
 /* A plugin up to 0.8.0 writes no run file, and an import may have been unable to. */
@@ -186,6 +195,8 @@ static enum hf_status job_read(struct hf_daemon_api api, const char *path, const
     take_blob_dir(cluster, out);
     if (!is_led || !hf_daemon_leader_may_be_connected(lists))
         seek_newer_state(api, cluster, lists, newest, out);
+    else
+        seek_end(lists, newest, out);
     if (!is_led && newest == NULL && json_is_object(graph) &&
         lacks_run_file_since_backup(graph, lists))
         out->note = hf_text_or(out->note,

@@ -245,6 +245,8 @@ const char *hf_final_savepoint_evidence(const struct hf_final_savepoint_query *q
         return NULL;
     if (job->has_unclear_end)
         return "it may have ended during an outage, according to a result on the storage";
+    if (job->unchecked_end != NULL)
+        return job->unchecked_end;
     /* The plugin sees savepoints only after the job's first commit, which includes a restore. */
     if (json_is_true(json_object_get(job->run, "has_triggered")) &&
         json_is_true(json_object_get(job->run, "started_empty")) &&

@@ -59,6 +59,8 @@ struct hf_inventory_job {
     bool has_failsafe_records;
     /* A result on the storage (waiting_result.h) may be that of a stop, and `state` does not reflect it. */
     bool has_unclear_end;
+    /* Why the storage could not be searched for such a result, or NULL. */
+    const char *unchecked_end;
     /* The cluster's last JobManager ended while the daemon was down. */
     bool is_end_unseen;
     /* Its record is from a restored backup, and its HA metadata is deleted or quarantined. */

@@ -9,7 +9,7 @@
 #include "maintenance/inventory/copies.h"
 #include "maintenance/inventory/programs.h"
 #include "maintenance/inventory/trash.h"
-#include "maintenance/inventory/waiting_result.h"
+#include "maintenance/roots/waiting_result.h"
 #include "maintenance/roots/locations.h"
 
 #include <strings.h>
@@ -417,7 +417,7 @@ static void visit_removed(const struct hf_job_search *s, const struct hf_daemon_
     }
     if (hf_inventory_enters(s->inventory, job.cluster, NULL) &&
         hf_waiting_result_of_run(s->inventory->places, cluster, record, &waiting, &why) != HF_OK)
-        job.history.not_checked = why.text;
+        job.unchecked_end = why.text;
     json_t *savepoint = json_object_get(waiting, "savepoint");
     json_auto_t *declared = savepoint != NULL ? json_pack("[O]", savepoint) : NULL;
     job.history.declared = declared;

@@ -9,7 +9,7 @@
 #include "gc/formats/ha_files.h"
 #include "gc/sweep/storage_dir.h"
 #include "maintenance/executor/original_times.h"
-#include "maintenance/inventory/failsafe_records.h"
+#include "maintenance/roots/failsafe_records.h"
 #include "maintenance/inventory/run_records.h"
 #include "maintenance/mirror/layout.h"
 #include "maintenance/mirror/marks.h"

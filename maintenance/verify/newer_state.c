@@ -4,6 +4,7 @@
 #include "base/quarantine_reason.h"
 #include "base/text.h"
 #include "base/uri.h"
+#include "maintenance/roots/waiting_result.h"
 #include "maintenance/verify/check.h"
 
 #include <inttypes.h>
@@ -261,28 +262,24 @@ static void check_run_file(struct hf_check *c, const struct hf_job_recovery *job
     hf_free(l.objects);
 }
 
-/* See PendingResults.java. Nothing else about the job may require access to this storage. */
-static void check_pending_result(struct hf_check *c, const struct hf_job_recovery *job)
+static void check_waiting_result(struct hf_check *c, const struct hf_job_recovery *job)
 {
-    char uri[HF_GC_FILES_PATH_MAX];
-    struct hf_gc_entry entry;
+    const struct hf_waiting_result_query query = {job->blob_dir, job->job, job->newer.run,
+                                                  job->newer.completed_ms};
+    json_auto_t *waiting = NULL;
     struct hf_error why = {0};
 
-    if (job->blob_dir == NULL || hf_gc_path(uri, NULL, "%s/no_job/blob_holdfast_result-%s",
-                                            job->blob_dir, job->newer.run) != HF_OK)
+    if (job->blob_dir == NULL)
         return;
-    const enum hf_status status = hf_files_by_uri_look(c->verifier->places, uri, &entry, &why);
-    if (status == HF_INVALID || status == HF_FORBIDDEN) {
-        hf_check_note(c, "not checked for an end during an outage: %s", why.text);
-    } else if (status != HF_OK && status != HF_NOT_FOUND) {
-        hf_check_problem(c, HF_NOT_CHECKED, uri, "was not checked for an end during an outage: %s",
-                         why.text);
-    } else if (status == HF_OK && job->newer.completed_ms / 1000 <= entry.modified_ms / 1000) {
-        /* A bucket's times have whole seconds. */
+    const bool is_checked =
+        hf_waiting_result_read(c->verifier->places, query, &waiting, &why) == HF_OK;
+    if (waiting != NULL) {
         hf_check_problem(c, HF_NOT_RESTORABLE, "",
                          "%s %s has ended during an outage, and its result waits on the storage",
                          job->is_application ? "application" : "job", job->job);
         hf_check_note(c, "start a JobManager of the cluster, which completes the cleanup");
+    } else if (!is_checked && !job->newer.is_connected) {
+        hf_check_problem(c, HF_NOT_CHECKED, "", "%s", why.text);
     }
 }
 
@@ -300,10 +297,12 @@ void hf_check_newer_state(struct hf_check *c, const struct hf_job_recovery *job)
         else if (l.files > 0)
             check_other_store(c, job);
     }
-    if (job->newer.run[0] != '\0' && c->out->verdict == HF_RESTORABLE)
-        check_pending_result(c, job);
     if (job->newer.is_foreign_run && c->out->verdict == HF_RESTORABLE)
         check_run_file(c, job);
+    if (job->newer.run[0] != '\0' && c->out->verdict == HF_RESTORABLE) {
+        check_waiting_result(c, job);
+        c->out->is_about_end = c->out->verdict != HF_RESTORABLE;
+    }
     hf_free(l.objects);
 }
 

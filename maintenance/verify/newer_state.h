@@ -1,7 +1,7 @@
 /* maintenance/verify/newer_state.h: finds state of a job that is in high-availability.storageDir but
  * not in the metadata store, as after the restore of a backup, or signs that the job has ended since.
  * The plugin does not start such a job (OutdatedBackup.java, MissingJobCheck.java, RunFiles.java).
- * While a connected JobManager leads, its own check decides. */
+ * While a connected JobManager leads, its own check decides, and only a waiting result counts. */
 #ifndef HF_MAINTENANCE_VERIFY_NEWER_STATE_H
 #define HF_MAINTENANCE_VERIFY_NEWER_STATE_H
 
@@ -20,6 +20,8 @@ struct hf_newer_state_search {
     bool has_moved;      /* the cluster's storageDir has changed since */
     /* A leader that is now silent has started the job on this store, so only a later end counts. */
     bool is_accepted;
+    /* That leader counts as connected, which it does for some seconds after a network fault. */
+    bool is_connected;
     /* The store has a discard or a quarantined run of the job, which explains its objects. */
     bool has_other_entries;
     /* Of the job's newest checkpoint in the store. */

@@ -62,6 +62,8 @@ struct hf_verification {
      * or HF_UNAVAILABLE (not checked), so hf_status_exit gives 0, 10 or 8. */
     struct hf_error reason;
     enum hf_verify_part part;
+    /* That problem is a result that waits on the storage, or a failed search for one. */
+    bool is_about_end;
     /* [{path, problem, verdict}] */
     json_t *problems;
     uint64_t problem_count;

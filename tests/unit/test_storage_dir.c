@@ -207,6 +207,7 @@ HF_TEST(storage_dir, of_a_cluster_that_has_ended_only_what_is_named_stays)
     judge("c1/blob/job_" JOB "/blob_p-1", HF_GC_HA_JOB);
     judge("c1/blob/job_" OTHER "/blob_p-1", HF_GC_HA_ENDED);
     judge("c1/blob/no_job/blob_p-1", HF_GC_HA_ENDED);
+    judge("c1/blob/no_job/blob_holdfast_result-" OTHER, HF_GC_HA_WAITING);
     judge("job-result-store/c1/" OTHER "_DIRTY.json", HF_GC_HA_ENDED);
     judge("job-result-store/c1/" JOB "_DIRTY.json", HF_GC_HA_RESULT);
     judge("application-result-store/c1/" OTHER ".json", HF_GC_HA_ENDED);

@@ -201,14 +201,39 @@ class NewerState(Checks, SerializedScenario):
                 commands = [["recover", JOB_A, "-q"]]
                 if deletion:
                     self.job.suspend()
-                    self.assertNotIn("resumes", self.prepare(*deletion).output)
+                    plan = self.prepare(*deletion).output
+                    self.assertNotIn("resumes", plan)
+                    self.assertIn(savepoint or "during an outage", plan)
                 else:  # the daemon has not noticed the outage yet
                     commands += [["checkpoints", "restore-advice", each, "-q"] for each in ("default/orders", "-A")]
+                    self.assertEqual(self.verify()[0], 10)
                 for command in commands:
                     advice = self.holdfast(*command)
                     self.assertEqual(advice.code, 0 if status else 8, advice.output)
                     if status:
                         self.assertIn(savepoint or f"{self.job.directory}/chk-1", advice.output.split()[-1])
+
+    def test_a_storage_dir_that_cannot_be_searched_hides_no_stop(self):
+        for fault in "not mounted", "empty mount point", "unreadable":
+            with self.subTest(fault):
+                self.start_run()
+                self.commit(1)
+                savepoint = self.stop_savepoint()
+                self.end_in_outage("SUCCEEDED", savepoint)
+                self.job.suspend()
+                directory = self.storage.ha_directory + ("/orders/blob/no_job" if fault == "unreadable" else "")
+                os.rename(directory, f"{self.sandbox.work}/hidden")
+                if fault == "empty mount point":
+                    os.mkdir(directory)
+                elif fault == "unreadable":
+                    os.symlink(directory, directory)
+                for is_deleted in False, True:
+                    if is_deleted:
+                        self.assertIn("unless it has ended", self.prepare("jobs", "delete", "default/orders", JOB_A).output)
+                    self.assertEqual(self.holdfast("recover", JOB_A, "-q").code, 8)
+                    advice = self.holdfast("recover", JOB_A, "-q", "--folder", f"{self.sandbox.work}/elsewhere")
+                    self.assertEqual(advice.code, 0, advice.output)
+                    self.assertIn(os.path.basename(savepoint), advice.output.split()[-1])
 
     def test_an_application_whose_result_waits_on_the_storage_is_not_exported(self):
         self.start_run()
@@ -221,13 +246,29 @@ class NewerState(Checks, SerializedScenario):
         export = self.holdfast("export", f"{self.sandbox.work}/after", "--from", "holdfast", "--cluster-id", "orders")
         self.assertEqual((export.code, f"application {JOB_B} has ended" in export.output), (10, True))
 
+    def test_only_a_deletion_of_the_cluster_voids_the_result_of_an_application(self):
+        def deleted_ms():
+            """Every response has it, because the first one may be lost."""
+            session = self.daemon.lead("orders", self.cp1, self.uri(self.storage.ha_directory), "first")
+            [time] = {session.call("PUT", "/deployment", {"id": "one"})["deleted_ms"] for _ in range(2)}
+            session.close()
+            return time
+        self.start_run()
+        self.job.suspend()
+        self.prepare("jobs", "delete", "default/orders", JOB_A)
+        self.assertEqual(deleted_ms(), 0)
+        self.prepare("undo", self.undo_id(self.prepare("clusters", "delete", "default/orders")))
+        self.assertEqual(deleted_ms(), 0)
+        self.prepare("clusters", "delete", "default/orders")
+        self.assertGreater(deleted_ms(), 0)
+
     def test_a_failed_search_for_a_waiting_result_is_not_hidden(self):
         self.start_run()
         self.job.suspend()
         directory = f"{self.storage.ha_directory}/orders/blob/no_job"
         os.symlink(directory, directory)
-        code, reason, notes = self.verify()
-        self.assertIn("not checked for an end during an outage", f"{reason} {notes}", code)
+        code, reason, _ = self.verify()
+        self.assertEqual((code, "not checked for an end during an outage" in reason), (8, True))
 
     def test_the_store_on_which_a_job_last_ran_needs_no_run_file(self):
         self.start_run()

@@ -1,7 +1,7 @@
-/* maintenance/inventory/failsafe_records.h: reads the checkpoints that a leader has confirmed in failsafe
+/* maintenance/roots/failsafe_records.h: reads the checkpoints that a leader has confirmed in failsafe
  * mode and not yet reported to the daemon (docs/internals/storage-format.md). All calls block. */
-#ifndef HF_MAINTENANCE_INVENTORY_FAILSAFE_RECORDS_H
-#define HF_MAINTENANCE_INVENTORY_FAILSAFE_RECORDS_H
+#ifndef HF_MAINTENANCE_ROOTS_FAILSAFE_RECORDS_H
+#define HF_MAINTENANCE_ROOTS_FAILSAFE_RECORDS_H
 
 #include "maintenance/storage/files_by_uri.h"
 

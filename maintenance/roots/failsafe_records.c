@@ -1,4 +1,4 @@
-#include "maintenance/inventory/failsafe_records.h"
+#include "maintenance/roots/failsafe_records.h"
 
 #include "backends/common/json_buf.h"
 #include "maintenance/roots/checkpoint_object.h"
