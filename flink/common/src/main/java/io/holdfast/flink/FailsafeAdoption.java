@@ -73,8 +73,9 @@ final class FailsafeAdoption {
         if (newest == grant.fence) {
             deleteClosed();
         } else if (cluster.usesFailsafe) {
-            LOG.error("Holdfast: failsafe mode is off, because {} is from another Holdfast installation or metadata store. If that cluster "
-                    + "has stopped, delete {} and restart the JobManagers", own.marker(newest), own.path);
+            LOG.error("Holdfast: failsafe mode is off, because {} is from another Holdfast installation or metadata store. Check {} and the "
+                    + "daemon's store setting. {} can have the newest checkpoints and the results of that store's jobs. Only if that store is out "
+                    + "of use, delete the directory and restart the JobManagers", own.marker(newest), HoldfastOptions.ENDPOINTS.key(), own.path);
         }
         return isEnabled;
     }
@@ -181,8 +182,25 @@ final class FailsafeAdoption {
             closed.addAll(listing.withdrawals);
             closed.removeIf(each -> each.token >= grant.fence);
             if (!closed.isEmpty()) {
-                Cluster.threads("holdfast-failsafe-cleanup").newThread(() -> directory.delete(closed)).start();
+                Cluster.threads("holdfast-failsafe-cleanup").newThread(() -> {
+                    closed.removeIf(each -> each.job != null && mayBeOfOtherStore(directory, each));
+                    directory.delete(closed);
+                }).start();
             }
         });
+    }
+
+    /** The daemon may have the wrong store. The right one would then need the record, and tokens of two stores are not comparable. */
+    private boolean mayBeOfOtherStore(FailsafeDirectory directory, FailsafeDirectory.Name name) {
+        try {
+            FailsafeRecord record = directory.read(name);
+            if (record == null || !record.isOfOtherStoreThan(cluster.submissions.storeId())) {
+                return false;
+            }
+            LOG.warn("Holdfast: {} in {} is kept, because it is from another metadata store. If that store is out of use, delete it", name, directory.path);
+        } catch (IOException | RuntimeException e) {
+            LOG.warn("Holdfast: {} in {} is kept, because it cannot be read: {}", name, directory.path, e.toString());
+        }
+        return true;
     }
 }

@@ -145,7 +145,8 @@ final class FailsafeJob {
     }
 
     private FailsafeRecord record(TreeMap<Long, ObjectNode> entries, ObjectNode end) {
-        return new FailsafeRecord(id, run, nextId, entries.values(), end, mode.cluster.recovery.savepointOf(id), mode.activeMillis());
+        return new FailsafeRecord(id, run, nextId, entries.values(), end, mode.cluster.recovery.savepointOf(id), mode.activeMillis())
+                .ofStore(mode.cluster.submissions.storeId());
     }
 
     /** Stores the new state in a record or, if the storage fails, in the daemon. No failure is definite, because a record can arrive late. */

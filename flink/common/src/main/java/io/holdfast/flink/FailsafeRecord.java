@@ -30,6 +30,16 @@ final class FailsafeRecord {
         json = node.set("result", result);
     }
 
+    FailsafeRecord ofStore(String id) {
+        return new FailsafeRecord(json.<ObjectNode>deepCopy().put("store_id", id));
+    }
+
+    /** False also for the record of an older plugin, which has no store ID. */
+    boolean isOfOtherStoreThan(String id) {
+        String own = json.path("store_id").asText();
+        return !own.isEmpty() && !own.equals(id);
+    }
+
     byte[] encode() throws IOException {
         byte[] body = Client.JSON.writeValueAsBytes(json);
         return (PayloadStore.digest(body) + "\n" + new String(body, StandardCharsets.UTF_8)).getBytes(StandardCharsets.UTF_8);

@@ -536,6 +536,23 @@ class FailsafeTest {
     }
 
     @Test
+    void successor_deletes_no_record_of_another_store() throws Exception {
+        FailsafeDirectory shared = FailsafeDirectory.of(first.cluster);
+        FailsafeRecord record = new FailsafeRecord(OTHER.toHexString(), "1-", 50, List.of(), null, null, 1);
+        FailsafeDirectory.Name foreign = new FailsafeDirectory.Name(OTHER.toHexString(), 1, 1);
+        FailsafeDirectory.Name own = new FailsafeDirectory.Name(OTHER.toHexString(), 1, 2);
+        first.cable.cut();
+        first.checkpoint();
+        assertFalse(shared.read(shared.list(first.cluster.leadership().fence).records.get(0)).isOfOtherStoreThan(first.cluster.submissions.storeId()));
+        assertTrue(shared.read(shared.list(first.cluster.leadership().fence).records.get(0)).isOfOtherStoreThan("5".repeat(32)));
+        shared.write(foreign, record.ofStore("5".repeat(32)));
+        shared.write(own, record.ofStore(first.cluster.submissions.storeId()));
+        successor();
+        Await.until("the cleanup", () -> records().size() <= 1 && !Files.exists(directory().resolve(own.toString())));
+        assertTrue(Files.exists(directory().resolve(foreign.toString())));
+    }
+
+    @Test
     void records_keep_a_jobmanager_from_leading_beside_an_older_daemon() throws Exception {
         first.cable.cut();
         first.checkpoint();
