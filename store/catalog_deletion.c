@@ -151,6 +151,7 @@ bool hf_cluster_is_deleted(struct hf_keyspace ks, const struct hf_cluster_ref *r
 
     return latest_deletion(ks, ref, out_id) &&
            !hf_key_get(ks, hf_key_of(ref->path, "/leader").text, &entry) &&
+           !hf_key_get(ks, hf_key_of(ref->path, "/deployment").text, &entry) &&
            !hf_any_below(ks, hf_key_of(ref->path, "/former/").text) && !has_data(ks, ref->path, "");
 }
 

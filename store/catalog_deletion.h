@@ -55,7 +55,7 @@ bool hf_deletion_registration(struct hf_keyspace ks, const struct hf_cluster_ref
                               const char *id, struct hf_cluster_info *out);
 /* The time of the cluster's latest deletion that is still in the trash, or 0. */
 uint64_t hf_cluster_deleted_ms(struct hf_keyspace ks, const struct hf_cluster_ref *ref);
-/* Whether the cluster was deleted and has had no leader or data since. out_id receives the trash ID
+/* Whether the cluster was deleted and has had no leader, deployment or data since. out_id receives the trash ID
  * of its latest deletion. */
 bool hf_cluster_is_deleted(struct hf_keyspace ks, const struct hf_cluster_ref *ref,
                            char out_id[33]);

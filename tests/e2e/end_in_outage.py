@@ -6,6 +6,7 @@
   stopped      The same, but the waiting JobManager is terminated, and the next one completes the cleanup.
   damaged      Since Flink 2.3: an application is cancelled before it has a job. Its JobManager does not start while the result is damaged.
                After the deletion of the cluster, that result no longer counts.
+  failsafe     The same in failsafe mode.
 """
 from __future__ import annotations
 
@@ -23,7 +24,7 @@ from tests.lib.gc import holdfast
 from tests.lib.rig import Parser, Rig, main_guard, reported
 
 OPTIONS = {**flink.PATIENT, **flink.MANUAL_CHECKPOINTS, "holdfast.session.timeout": "15 s"}
-CASES = ("session", "application", "stopped", "damaged")
+CASES = ("session", "application", "stopped", "damaged", "failsafe")
 KEPT = "{} has ended, but holdfastd has not accepted its result"
 WAITING = "waits for the leadership, to complete the cleanup"
 
@@ -164,7 +165,8 @@ def damaged(rig: Any) -> None:
     require(last.child.returncode == 0 and not waiting_files(rig), f"the cleanup has ended with code {last.child.returncode}")
 
     wait_until(lambda: not rig.ha.get("/v1/clusters")["clusters"][0]["holder"], 60, "the end of the session")
-    holdfast("--endpoint", rig.ha.url, "clusters", "delete", cluster.cluster_id, "--yes")
+    ended = ["--ended"] if rig.ha.get(f"{rig.ha.cluster_path(cluster.cluster_id)}/deletion")["failsafe_leader"] else []
+    holdfast("--endpoint", rig.ha.url, "clusters", "delete", cluster.cluster_id, "--yes", *ended)
     path.parent.mkdir(parents=True, exist_ok=True)
     path.write_bytes(content)
     cluster.start_jobmanager().wait_rest()
@@ -176,12 +178,12 @@ def main() -> int:
     parser.add_argument("--cases", default=",".join(CASES), help="default %(default)s")
     args = parser.parse_args()
     cases: dict[str, Callable[[Any], None]] = {"session": session, "application": application, "stopped": lambda rig: application(rig, is_stopped=True),
-                                               "damaged": damaged}
+                                               "damaged": damaged, "failsafe": damaged}
     result: dict[str, Any] = {"completed": []}
     for name in args.cases.split(","):
-        if name == "damaged" and maven.is_older(maven.flink_version(args.flink), "2.3"):
+        if cases[name] is damaged and maven.is_older(maven.flink_version(args.flink), "2.3"):
             continue
-        with reported(args.json, result), Rig(f"end-in-outage-{name}", args.flink, options=OPTIONS,
+        with reported(args.json, result), Rig(f"end-in-outage-{name}", args.flink, options={**OPTIONS, "holdfast.failsafe": str(name == "failsafe").lower()},
                                               work=args.work and f"{args.work}/{name}", slots=3) as rig:
             cases[name](rig)
             result["completed"].append(name)

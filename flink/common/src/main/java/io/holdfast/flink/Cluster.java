@@ -59,6 +59,8 @@ public final class Cluster {
     final boolean allowOlder;
     /** When the daemon's metadata store was created, restored or copied. 0: the daemon is too old to report it. */
     volatile long storeMadeMs;
+    /** When the daemon opened the latest session, by its clock. */
+    volatile long openedMs;
     final boolean usesFailsafe;
     final LeaderWatch watch;
     final OperatorSettings operator;

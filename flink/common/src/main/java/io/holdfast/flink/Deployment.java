@@ -29,8 +29,8 @@ final class Deployment {
     private final Cluster cluster;
     private final ObjectNode identity = Client.object();
     private Leadership declaredUnder;
-    /** The daemon's time of the cluster's latest deletion, or 0. Null: the daemon does not report it. */
-    private volatile Long deletedMs;
+    /** The daemon's time of the cluster's latest deletion, or 0. */
+    private volatile long deletedMs;
 
     /** Reads the settings now: Flink later writes a derived job ID into the same configuration. */
     Deployment(Cluster cluster) {
@@ -47,14 +47,16 @@ final class Deployment {
 
     /** Adds to an application's waiting result what {@link #isOwn} compares. */
     ObjectNode sign(ObjectNode result) {
-        return result.put("deployment", identity.toString()).put("deleted_ms", deletedMs);
+        return result.put("deployment", identity.toString()).put("opened_ms", cluster.openedMs);
     }
 
-    /** A deployment after the cluster's deletion can have the same identity, and its application the same ID. */
+    /**
+     * A deployment after the cluster's deletion can have the same identity, and its application the same ID. A cluster with a session cannot
+     * be deleted, so the session's start can stand for the application's end, and both times are from the daemon's clock.
+     */
     boolean isOwn(JsonNode result) {
-        Long deleted = deletedMs;
         return result.path("deployment").asText().equals(identity.toString())
-                && (deleted == null || deleted <= result.path("deleted_ms").asLong(result.path("ended_ms").asLong()));
+                && deletedMs <= result.path("opened_ms").asLong(result.path("ended_ms").asLong());
     }
 
     /** Call before listing anything that the dispatcher recovers. One request per leadership; none in a session cluster. */
@@ -70,7 +72,7 @@ final class Deployment {
         cluster.pending.reportJobsOrFail();
         try {
             JsonNode answer = cluster.operator.usesMarker ? putWithMarker(now) : put(identity, now);
-            deletedMs = answer.has("deleted_ms") ? answer.get("deleted_ms").asLong() : null;
+            deletedMs = answer.path("deleted_ms").asLong();
             if (answer.path("trash").isTextual()) {
                 LOG.warn("Holdfast: the operator has deleted {}, so the HA data of the previous deployment is in the trash. To move it to "
                         + "a quarantine, run: holdfast clusters undo {}", cluster.marker, answer.get("trash").asText());

@@ -386,6 +386,7 @@ final class ElectionDriver implements AutoCloseable {
         JsonNode answer = postSession(body, owner);
         cluster.submissions.useStore(answer.path("store_id").asText(""));
         cluster.storeMadeMs = answer.path("store_made_ms").asLong();
+        cluster.openedMs = answer.path("opened_ms").asLong();
         synchronized (lock) {
             session = id;
             openedMs = answer.path("opened_ms").asLong();

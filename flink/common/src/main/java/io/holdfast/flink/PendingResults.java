@@ -65,7 +65,8 @@ final class PendingResults {
     }
 
     boolean isInOutage() {
-        return outageEndNanos - System.nanoTime() > 0;
+        Failsafe failsafe = cluster.failsafe();
+        return outageEndNanos - System.nanoTime() > 0 || (failsafe != null && failsafe.isDaemonAway());
     }
 
     /** Whether this process has started the job, so that the job's result can wait. */

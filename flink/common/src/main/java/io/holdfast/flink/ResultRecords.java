@@ -114,10 +114,10 @@ public final class ResultRecords<T> {
         FailsafeJob job = failsafeJob(failsafe, id);
         if (job != null) {
             job.end(shortened(result), request);
+        } else if (pending == null) {
+            sendOrKeepApplication(id, result, request, failsafe);
         } else if (failsafe != null) {
             failsafe.patiently(id, () -> request.send(cluster.commitTimeout));
-        } else if (pending == null) {
-            sendOrKeepApplication(id, result, request);
         } else if (pending.accepts(id, result)) {
             sendOrKeep(id, result, request, savepoint);
         } else {
@@ -153,12 +153,13 @@ public final class ResultRecords<T> {
     }
 
     /** Flink deletes the results of the application's jobs next, so this waits for the daemon after it has written the file. */
-    private void sendOrKeepApplication(String id, ObjectNode result, FailsafeJob.Request request) throws IOException {
+    private void sendOrKeepApplication(String id, ObjectNode result, FailsafeJob.Request request, Failsafe failsafe) throws IOException {
         if (!cluster.pending.isInOutage() && trySend(request, PendingResults.PATIENCE) == null) {
             return;
         }
         boolean isKept = result.path("application-state").asText().matches("FINISHED|CANCELED") && cluster.pending.keepApplication(id, result);
-        HoldfastException refusal = trySend(request, cluster.checkpointTimeout());
+        FailsafeJob.Request patient = failsafe == null ? request : timeout -> failsafe.patiently(id, () -> request.send(cluster.commitTimeout));
+        HoldfastException refusal = trySend(patient, cluster.checkpointTimeout());
         if (refusal == null) {
             cluster.pending.deleteApplication(id);
         } else if (!isKept) {
@@ -267,7 +268,7 @@ public final class ResultRecords<T> {
 
     /** The same for an application that has just ended, so that an outage is no error. */
     boolean hasAtEnd(String id, String state) throws IOException {
-        return is(state, id, cluster.failsafe() == null ? findOrAssumeNone(id, true) : get(id, true));
+        return is(state, id, findOrAssumeNone(id, true));
     }
 
     private boolean is(String state, String id, JsonNode record) throws IOException {

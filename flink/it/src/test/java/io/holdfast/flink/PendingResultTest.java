@@ -249,15 +249,15 @@ class PendingResultTest extends Leading {
     }
 
     /** Whether the next leader reports the result. The daemon has no record of the first deployment, as with an empty store. */
-    private boolean endsApplication(String nextPath, long deletedBefore, long deletedAfter) throws Exception {
-        daemon.deletedMs = deletedBefore;
+    private boolean endsApplication(String nextPath, long deletedAfterMs) throws Exception {
+        daemon.deletedMs = 0;
         leadAgain("execution.target", "embedded", "job-result-store.storage-path", "file:///first");
         cluster.deployment.declare();
         daemon.faults(request -> request.contains("/application-results/") ? Fault.UNAVAILABLE : Fault.NONE);
         new ResultRecords<>(cluster, "application-results", true, null, JsonNode.class, Client.JSON)
                 .createDirty(NAME, Client.object().put("application-state", "CANCELED"));
         daemon.faults(request -> Fault.NONE);
-        daemon.deletedMs = deletedAfter;
+        daemon.deletedMs = deletedAfterMs == 0 ? 0 : cluster.openedMs + deletedAfterMs;
         leadAgain("execution.target", "embedded", "job-result-store.storage-path", nextPath);
         cluster.deployment.declare();
         List<String> reported = new ArrayList<>();
@@ -268,13 +268,13 @@ class PendingResultTest extends Leading {
 
     @Test
     void the_result_of_an_application_waits_for_its_own_deployment() throws Exception {
-        assertTrue(endsApplication("file:///first", 0, 0));
-        assertFalse(endsApplication("file:///second", 0, 0));
+        assertTrue(endsApplication("file:///first", 0));
+        assertFalse(endsApplication("file:///second", 0));
     }
 
     @Test
-    void only_a_later_deletion_voids_the_result_of_an_application_whatever_the_clocks_show() throws Exception {
-        assertFalse(endsApplication("file:///first", 0, 1));
-        assertTrue(endsApplication("file:///first", Long.MAX_VALUE, Long.MAX_VALUE));
+    void only_a_later_deletion_voids_the_result_of_an_application() throws Exception {
+        assertFalse(endsApplication("file:///first", 1));
+        assertTrue(endsApplication("file:///first", -1));
     }
 }
