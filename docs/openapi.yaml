@@ -919,6 +919,7 @@ paths:
                       additionalProperties: true
                   store_id: {type: string}
                   store_made_ms: {type: integer}
+                  set_aside_ms: {type: integer}
                   leader: {type: string}
                   origin:
                     type: object
@@ -3480,6 +3481,7 @@ paths:
               properties:
                 plan: {type: string}
                 files: {type: object, additionalProperties: true, description: A note of the client that is stored with the entry.}
+                savepoints: {type: object, additionalProperties: true, description: 'By job ID, the path, id and completed_ms of an unreported savepoint.'}
               additionalProperties: false
       responses:
         '200':
@@ -3568,6 +3570,7 @@ paths:
               properties:
                 plan: {type: string}
                 files: {type: object, additionalProperties: true, description: A note of the client that is stored with the entry.}
+                savepoints: {type: object, additionalProperties: true, description: 'By job ID, the path, id and completed_ms of an unreported savepoint.'}
               additionalProperties: false
       responses:
         '200':

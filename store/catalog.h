@@ -538,6 +538,10 @@ struct hf_former_walk {
 };
 bool hf_former_walk_next(struct hf_keyspace ks, const char *cluster_path,
                          struct hf_former_walk *walk);
+/* When checkpoints of the job last moved to a quarantine or to the trash, or 0 if none are there. A later
+ * deletion of the cluster counts too. */
+uint64_t hf_job_set_aside_ms(struct hf_keyspace ks, const struct hf_cluster_ref *ref,
+                             const char *job);
 
 /* ------------------------------------------------------------------ deployments
  * An application cluster runs only the jobs that its main() submits, and a redeployment keeps the

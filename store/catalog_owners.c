@@ -14,6 +14,7 @@
  * What an earlier deployment of an application left is quarantined in the same way. Such a set
  * has the same ID in `owner` and `next`. It goes to the trash at once if the Flink Kubernetes
  * Operator has deleted the deployment's marker ConfigMap. */
+#include "store/catalog_deletion.h"
 #include "store/catalog_parts.h"
 #include "store/events.h"
 #include "store/failsafe.h"
@@ -66,6 +67,28 @@ bool hf_former_next(struct hf_keyspace ks, const struct hf_cluster_ref *ref, cha
 
     return hf_named_next(ks, hf_former_key(ref, "").text, id, &entry) &&
            hf_value_read(entry.value, hf_former_fields, out);
+}
+
+uint64_t hf_job_set_aside_ms(struct hf_keyspace ks, const struct hf_cluster_ref *ref,
+                             const char *job)
+{
+    struct hf_former_walk walk = {0};
+    struct hf_former_info former;
+    struct hf_trash_info trash;
+    uint64_t latest = 0;
+
+    while (hf_former_walk_next(ks, ref->path, &walk)) {
+        if (!hf_any_below(ks, hf_key_of(walk.prefix, "/jobs/%s/checkpoints/", job).text))
+            continue;
+        uint64_t ms = 1; /* for an unreadable time */
+        if (walk.in_trash && hf_catalog_trash_get(ks, walk.id, &trash))
+            ms = trash.deleted_ms;
+        else if (!walk.in_trash && hf_value_get(ks, walk.prefix, hf_former_fields, &former))
+            ms = former.next.since_ms;
+        latest = ms > latest ? ms : latest;
+    }
+    const uint64_t deleted_ms = latest != 0 ? hf_cluster_deleted_ms(ks, ref) : 0;
+    return deleted_ms > latest ? deleted_ms : latest;
 }
 
 bool hf_former_exists(struct hf_edit e, const char *id)

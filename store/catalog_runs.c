@@ -226,6 +226,17 @@ void hf_catalog_runs_ended(struct hf_edit e, const struct hf_run_facts *facts,
     hf_runs_save(&c.edit);
 }
 
+void hf_catalog_runs_savepoint(struct hf_edit e, const struct hf_run_facts *facts)
+{
+    struct change c;
+
+    change_init(&c, e, facts);
+    if (!run_open(&c))
+        return;
+    facts_take(&c);
+    hf_runs_save(&c.edit);
+}
+
 void hf_catalog_runs_cleaned(struct hf_edit e, const char *job, uint64_t wall_ms)
 {
     const struct hf_run_facts facts = {.job = job, .wall_ms = wall_ms};

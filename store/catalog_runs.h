@@ -35,6 +35,8 @@ void hf_catalog_runs_committed(struct hf_edit e, const struct hf_run_facts *fact
 /* After hf_catalog_result_put of a job's result. */
 void hf_catalog_runs_ended(struct hf_edit e, const struct hf_run_facts *facts,
                            enum hf_run_status status, const char *cause);
+/* Adds the savepoint of `facts` to the job's open run, if it has one. */
+void hf_catalog_runs_savepoint(struct hf_edit e, const struct hf_run_facts *facts);
 /* After hf_catalog_job_clean. A failed submission has no result, and may have left no data. */
 void hf_catalog_runs_cleaned(struct hf_edit e, const char *job, uint64_t wall_ms);
 

@@ -31,7 +31,7 @@ void hf_cli_yarn_list_clusters(void *cli, struct hf_flink_yarn *yarn)
 /* The daemon's record counts only if the ResourceManager does not know the application. */
 static enum hf_status judge(struct hf_cli *cli, struct hf_flink_yarn *yarn,
                             const struct hf_yarn_cluster *cluster, enum hf_yarn_state recorded,
-                            struct hf_error *err)
+                            bool reads_storage, struct hf_error *err)
 {
     struct hf_yarn_user user = {0};
     const enum hf_yarn_use use = hf_yarn_use_of(yarn, cluster, &user);
@@ -58,12 +58,15 @@ static enum hf_status judge(struct hf_cli *cli, struct hf_flink_yarn *yarn,
                             "not checked: no ResourceManager has confirmed that every application "
                             "with this cluster ID has ended. Nothing was changed. Set "
                             "HADOOP_CONF_DIR, or if they have, add --standalone");
-    if (!is_configured && cli->opt.config != NULL && !cli->opt.with_files)
-        return hf_cli_unused(cli, err, "--config without --with-files or a ResourceManager");
+    if (!is_configured && cli->opt.config != NULL && !reads_storage)
+        return hf_cli_unused(
+            cli, err,
+            "--config, because it reads no files for this cluster and has no ResourceManager");
     return HF_OK;
 }
 
-enum hf_status hf_cli_yarn_check(struct hf_cli *cli, const json_t *plan, struct hf_error *err)
+enum hf_status hf_cli_yarn_check(struct hf_cli *cli, const json_t *plan, bool reads_storage,
+                                 struct hf_error *err)
 {
     const char *holder = hf_cli_text(plan, "elected", "");
     char application[HF_YARN_ID_SIZE];
@@ -91,7 +94,8 @@ enum hf_status hf_cli_yarn_check(struct hf_cli *cli, const json_t *plan, struct 
                                  .list_arg = cli};
     enum hf_status status =
         judge(cli, &yarn, &cluster,
-              hf_yarn_state_parse(hf_cli_text(json_object_get(plan, "yarn"), "state", "")), err);
+              hf_yarn_state_parse(hf_cli_text(json_object_get(plan, "yarn"), "state", "")),
+              reads_storage, err);
     hf_flink_yarn_release(&yarn);
     return status;
 }

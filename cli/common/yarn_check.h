@@ -23,8 +23,8 @@ struct hf_flink_yarn;
 void hf_cli_yarn_list_clusters(void *cli, struct hf_flink_yarn *yarn);
 
 /* `plan` is the daemon's plan for the cluster in the first argument. HF_CONFLICT: an application needs
- * the cluster. HF_UNAVAILABLE: that was not checked. */
+ * the cluster. HF_UNAVAILABLE: that was not checked. With `reads_storage`, --config has another use. */
 HF_MUST_USE enum hf_status hf_cli_yarn_check(struct hf_cli *cli, const json_t *plan,
-                                             struct hf_error *err);
+                                             bool reads_storage, struct hf_error *err);
 
 #endif

@@ -59,7 +59,8 @@ static int verdict_exit(struct hf_cli *cli, const json_t *answer, enum hf_restor
             cli->opt.dry_run ? "would be" : "was");
     return hf_cli_refuse(
         HF_CORRUPT,
-        "the HA metadata %s restored, but a job cannot be recovered. Remove the "
+        "the HA metadata %s restored, but a job cannot be recovered. Unless it has ended, remove "
+        "the "
         "cause above before you start a JobManager, or delete the job with `holdfast "
         "jobs delete`",
         cli->opt.dry_run ? "would be" : "was");

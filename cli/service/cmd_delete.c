@@ -109,7 +109,7 @@ static void print_jobs(struct hf_cli *cli, const json_t *jobs)
                          path);
         if (json_object_get(job, "savepoint") != NULL)
             hf_cli_print(cli->out, "latest savepoint of %.8s: %s\n", hf_cli_text(job, "id", ""),
-                         hf_cli_text(job, "savepoint", ""));
+                         hf_cli_text(json_object_get(job, "savepoint"), "path", ""));
     }
 }
 
@@ -173,12 +173,13 @@ static void print_plan(struct hf_cli *cli, const json_t *plan, const char *clust
                      hf_cli_access_text(cli, HF_ACCESS_DAEMON, (char[HF_CLI_ACCESS_SIZE]){0}));
 }
 
-/* `end` is as "unreported" of hf_failsafe_records_add. */
-static void end_apply(json_t *job, const json_t *end)
+/* `unreported` is as that of hf_failsafe_records_add. */
+static void unreported_apply(json_t *job, const json_t *unreported, bool has_ended)
 {
-    json_t *savepoint = json_object_get(json_object_get(end, "savepoint"), "path");
+    json_t *savepoint = json_object_get(unreported, "savepoint");
 
-    json_object_set_new(job, "recovered", json_false());
+    if (has_ended)
+        json_object_set_new(job, "recovered", json_false());
     if (savepoint != NULL)
         json_object_set(job, "savepoint", savepoint);
 }
@@ -209,13 +210,13 @@ static void records_apply(struct hf_cli *cli, const char *cluster, const json_t 
                                 json_pack("{s:I, s:s, s:I}", "id", hf_json_int(newest, "id"),
                                           "path", hf_json_text(newest, "pointer"), "completed_ms",
                                           hf_json_int(newest, "completed_ms")));
-        if (result != NULL)
-            end_apply(job, json_object_get(lists, "unreported"));
+        unreported_apply(job, json_object_get(lists, "unreported"), result != NULL);
     }
 }
 
-/* The same for the results that wait on the storage. After one failure, the other jobs are not checked. */
-static void results_apply(struct hf_cli *cli, const char *cluster, const json_t *jobs)
+/* The same for the results that wait on the storage. After one failure, the other jobs are not checked.
+ * Returns whether a job can have such a result. */
+static bool results_apply(struct hf_cli *cli, const char *cluster, const json_t *jobs)
 {
     struct hf_gc_evidence storage = {0};
     json_auto_t *about = NULL;
@@ -240,7 +241,7 @@ static void results_apply(struct hf_cli *cli, const char *cluster, const json_t 
         if (status == HF_OK)
             status = hf_waiting_result_of_job(&storage.storages, about, id, lists, &waiting, &why);
         if (waiting != NULL) {
-            end_apply(job, waiting);
+            unreported_apply(job, waiting, true);
             json_object_set_new(job, "result_waits", json_true());
         } else if (status != HF_OK) {
             json_object_set_new(job, "end_not_checked", json_true());
@@ -249,11 +250,12 @@ static void results_apply(struct hf_cli *cli, const char *cluster, const json_t 
     if (status != HF_OK)
         hf_cli_warn("%s", why.text);
     hf_gc_evidence_release(&storage);
+    return about != NULL || status != HF_OK;
 }
 
 /* `path` receives the path of the deletion. */
 static enum hf_status plan_get(struct hf_cli *cli, char path[HF_CLI_PATH_MAX + 64],
-                               json_t **out_plan, struct hf_error *err)
+                               json_t **out_plan, bool *out_reads_storage, struct hf_error *err)
 {
     char cluster[HF_CLI_PATH_MAX];
     char whole[HF_CLI_JOB_SIZE];
@@ -289,8 +291,11 @@ static enum hf_status plan_get(struct hf_cli *cli, char path[HF_CLI_PATH_MAX + 6
     const json_t *jobs = json_object_get(*out_plan, "jobs");
     for (size_t i = 0; i < json_array_size(jobs); i++)
         hf_cli_job_name_fill(cli, cluster, json_array_get(jobs, i), false);
+    *out_reads_storage = cli->opt.with_files;
+    for (size_t i = 0; i < json_array_size(jobs); i++)
+        *out_reads_storage |= has_unread_records(json_array_get(jobs, i));
     records_apply(cli, cluster, jobs);
-    results_apply(cli, cluster, jobs);
+    *out_reads_storage |= results_apply(cli, cluster, jobs);
     return HF_OK;
 }
 
@@ -400,6 +405,35 @@ static enum hf_status settle_notes(struct hf_cli *cli, struct hf_error *err)
     return status;
 }
 
+/* The daemon keeps them in the records of the runs, which outlast the files. NULL: there are none. */
+static json_t *savepoints_of(const json_t *plan)
+{
+    json_auto_t *all = json_object();
+    const json_t *job;
+    size_t i;
+
+    json_array_foreach(json_object_get(plan, "jobs"), i, job)
+    {
+        if (json_object_get(job, "savepoint") != NULL)
+            json_object_set(all, hf_cli_text(job, "id", ""), json_object_get(job, "savepoint"));
+    }
+    return json_object_size(all) > 0 ? json_incref(all) : NULL;
+}
+
+/* An older daemon rejects "savepoints". */
+static enum hf_status post(struct hf_cli *cli, const char *path, json_t *fields, json_t **out,
+                           struct hf_error *err)
+{
+    enum hf_status status;
+
+    do {
+        hf_auto_free char *body = json_dumps(fields, JSON_COMPACT);
+        const struct hf_cli_request request = {.method = "POST", .path = path, .body = body};
+        status = hf_cli_send(cli, &request, out, err);
+    } while (status == HF_INVALID && json_object_del(fields, "savepoints") == 0);
+    return status;
+}
+
 static int perform(struct hf_cli *cli, const char *path, json_t *plan,
                    struct hf_cli_retirement *retirement)
 {
@@ -412,12 +446,11 @@ static int perform(struct hf_cli *cli, const char *path, json_t *plan,
     if (settle_notes(cli, &err) != HF_OK ||
         (retirement != NULL && hf_cli_retirement_begin(retirement, id, &note, &err) != HF_OK))
         return hf_cli_fail(&err);
-    json_auto_t *fields = json_pack("{s:s, s:O*}", "plan", id, "files", note);
-    hf_auto_free char *body = json_dumps(fields, JSON_COMPACT);
+    json_auto_t *fields = json_pack("{s:s, s:O*, s:o*}", "plan", id, "files", note, "savepoints",
+                                    savepoints_of(plan));
     snprintf(checked, sizeof checked, "%s" HF_CLI_YARN_ENDED "%s", path,
              cli->opt.ended ? HF_CLI_FAILSAFE_ENDED : "");
-    const struct hf_cli_request request = {.method = "POST", .path = checked, .body = body};
-    if (hf_cli_send(cli, &request, &done, &err) != HF_OK) {
+    if (post(cli, checked, fields, &done, &err) != HF_OK) {
         if (note != NULL)
             hf_cli_retirement_abandon(retirement);
         return hf_cli_fail(&err);
@@ -437,11 +470,15 @@ static int delete_run(struct hf_cli *cli)
     struct hf_cli_retirement *retirement = NULL;
     struct hf_error err = {0};
     json_auto_t *plan = NULL;
+    bool reads_storage = false;
     int code = 0;
 
-    enum hf_status status = plan_get(cli, path, &plan, &err);
+    enum hf_status status = plan_get(cli, path, &plan, &reads_storage, &err);
+    if (status == HF_OK && !reads_storage && cli->opt.flink_conf != NULL)
+        status =
+            hf_cli_unused(cli, &err, "--flink-conf, because it reads no files for this cluster");
     if (status == HF_OK)
-        status = hf_cli_yarn_check(cli, plan, &err);
+        status = hf_cli_yarn_check(cli, plan, reads_storage, &err);
     if (status == HF_OK)
         status = failsafe_check(cli, plan, &err);
     if (status == HF_OK && cli->opt.with_files)
@@ -500,7 +537,6 @@ const struct hf_cli_command hf_command_clusters_delete = {
           .help = "require the jobs and workloads of all Kubernetes namespaces to be checked"},
          WITH_FILES("all-namespaces"),
          WITH_FILES("mirror"),
-         WITH_FILES("flink-conf"),
          WITH_FILES("storage"),
          {"unrelated",
           .help =
@@ -539,7 +575,7 @@ const struct hf_cli_command hf_command_jobs_delete = {
         "trash.keep has passed. Without arguments, `holdfast jobs delete` lists the jobs of a "
         "cluster named delete.",
     .run = delete_run,
-    .options = HF_CLI_DAEMON "namespace standalone ended unrelated state-dir",
+    .options = HF_CLI_DAEMON "namespace standalone ended unrelated config state-dir",
     .outputs = "wide json",
     .changes = true,
     .confirms = true,

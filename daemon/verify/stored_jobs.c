@@ -124,25 +124,14 @@ static bool catalog_read(struct hf_keyspace ks, const struct hf_cluster_ref *ref
     return true;
 }
 
-static bool has_entries(struct hf_keyspace ks, const char *place, const char *id, const char *list)
+static bool has_discards(struct hf_keyspace ks, const char *cluster, const char *id)
 {
     struct hf_walk walk;
     char suffix[64];
 
-    snprintf(suffix, sizeof suffix, "/jobs/%.32s/%s/", id, list);
-    hf_walk_init(&walk, ks, place, suffix);
+    snprintf(suffix, sizeof suffix, "/jobs/%.32s/discards/", id);
+    hf_walk_init(&walk, ks, cluster, suffix);
     return hf_walk_step(&walk);
-}
-
-/* Such entries explain the objects of a job without checkpoints. */
-static bool has_other_entries(struct hf_keyspace ks, const char *cluster, const char *id)
-{
-    struct hf_former_walk former = {0};
-    bool has_any = has_entries(ks, cluster, id, "discards");
-
-    while (!has_any && hf_former_walk_next(ks, cluster, &former))
-        has_any = has_entries(ks, former.prefix, id, "checkpoints");
-    return has_any;
 }
 
 void hf_stored_job_seek_newer_state(struct hf_service *service, const char *cluster,
@@ -165,7 +154,10 @@ void hf_stored_job_seek_newer_state(struct hf_service *service, const char *clus
         !hf_cluster_get(ks, &ref, &info) || !hf_cluster_ref_names(cluster, ns, name, sizeof ns))
         return;
     hf_hex_encode(service->store_id->bytes, sizeof service->store_id->bytes, search.store_id);
-    search.has_other_entries = job->count == 0 && has_other_entries(ks, cluster, job->recovery.job);
+    if (job->count == 0) {
+        search.has_discards = has_discards(ks, cluster, job->recovery.job);
+        search.set_aside_ms = hf_job_set_aside_ms(ks, &ref, job->recovery.job);
+    }
     snprintf(data, sizeof data, "%s/jobs/%.32s", ref.path, job->recovery.job);
     if (hf_job_origin_get(ks, data, info.storage_dir, &origin)) {
         memcpy(search.run, origin.run, sizeof search.run);

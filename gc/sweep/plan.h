@@ -90,7 +90,7 @@ enum hf_gc_verdict { HF_GC_KEEP, HF_GC_DELETE, HF_GC_UNCERTAIN };
     X(HA_NAMED, KEEP, "referenced by HA metadata")                                                 \
     X(HA_JOB, KEEP, "belongs to a job in the HA metadata")                                         \
     X(HA_RESULT, KEEP, "a job result: without it the job would run again")                         \
-    X(HA_WAITING, KEEP, "the only record of its job's end and last savepoint")                     \
+    X(HA_WAITING, KEEP, "the only record that its job has ended during an outage")                 \
     X(HA_YOUNG, KEEP, "too young: HA metadata may be about to reference it")                       \
     X(HA_NOT_READ, UNCERTAIN, "the HA metadata was not read")                                      \
     X(HA_UNREADABLE, UNCERTAIN, "its cluster's HA metadata could not be read or parsed")           \

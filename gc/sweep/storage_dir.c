@@ -972,7 +972,7 @@ enum hf_gc_reason hf_storage_dir_judge(const struct hf_storage_dir *dir,
     /* Blobs of no job cannot be told apart by job ids: the cluster may still serve them. */
     if (place.form == FORM_BLOB && place.id.size == 0 && sure != HF_GC_HA_ENDED)
         return HF_GC_HA_NO_JOB;
-    if (place.form == FORM_BLOB && hf_is_waiting_result(place.name) && !s->sole)
+    if (place.form == FORM_BLOB && hf_is_waiting_result(place.name))
         return HF_GC_HA_WAITING;
     return is_superseded && sure == HF_GC_HA_LEFT ? HF_GC_HA_SUPERSEDED : sure;
 }

@@ -401,11 +401,19 @@ static void check_final_savepoint(const struct advising *a, const char *folder)
 
     if (evidence == NULL)
         return;
-    hf_error_set(
-        &a->out->missed_savepoint, HF_UNAVAILABLE,
-        "the job may have been stopped with a savepoint that was not found, because %.360s. "
-        "Specify the directory of its savepoints with --folder",
-        evidence);
+    if (evidence == a->job->unchecked_end)
+        hf_error_set(
+            &a->out->missed_savepoint, HF_UNAVAILABLE,
+            "%.320s. Mount the cluster's storageDir, or give access to it with --flink-conf or "
+            "--config. "
+            "If you know where a stop would have written its savepoint, specify that with --folder",
+            evidence);
+    else
+        hf_error_set(
+            &a->out->missed_savepoint, HF_UNAVAILABLE,
+            "the job may have been stopped with a savepoint that was not found, because %s. "
+            "Specify the directory of its savepoints with --folder",
+            evidence);
     if (s->chosen != NULL ||
         (newest_of(s) != NULL && a->job->run != NULL && !a->job->is_unfinished))
         doubt(a, &a->out->missed_savepoint);

@@ -306,6 +306,7 @@ static enum hf_status visit_stored(struct cluster *c, json_t *stored, struct hf_
         .may_run = is_led && !runs,
         .has_failsafe_records = has_records && json_object_get(answer, "failsafe") != NULL,
         .has_unclear_end = waiting != NULL && json_object_size(waiting) == 0,
+        .is_cancelled = strcmp(result, "canceled") == 0,
         .state = hf_text_or(result, state),
         .name = json_string_value(json_object_get(stored, "name")),
         .resource = resource,

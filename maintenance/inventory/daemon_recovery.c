@@ -52,12 +52,16 @@ static void seek_newer_state(struct hf_daemon_api api, const json_t *cluster, co
             &search, hf_text_or(hf_json_text(newest, "object"), hf_checkpoint_object(newest)),
             (uint64_t)hf_json_int(newest, "completed_ms"));
     const json_t *origin = json_object_get(lists, "origin");
-    search.has_other_entries = json_array_size(json_object_get(lists, "discards")) > 0 ||
-                               json_array_size(json_object_get(lists, "of_former_owners")) > 0;
+    search.has_discards = json_array_size(json_object_get(lists, "discards")) > 0;
+    /* An older daemon does not report the time. */
+    if (json_array_size(json_object_get(lists, "of_former_owners")) > 0)
+        search.set_aside_ms = json_object_get(lists, "set_aside_ms") != NULL
+                                  ? (uint64_t)hf_json_int(lists, "set_aside_ms")
+                                  : UINT64_MAX;
     const json_t *revision = json_object_get(lists, "revision");
     const bool is_current =
         newest == NULL
-            ? search.has_other_entries
+            ? search.has_discards || search.set_aside_ms == UINT64_MAX
             : json_object_get(newest, "completed_ms") == NULL ||
                   (revision != NULL && !hf_is_restore_step(search.object.token,
                                                            (uint64_t)json_integer_value(revision)));
@@ -157,6 +161,15 @@ static void take_refusal(const json_t *recovery, struct hf_job_recovery *out)
         hf_error_set(&out->obstacle, HF_CORRUPT, "%s", reason);
 }
 
+/* Call after hf_failsafe_records_add. */
+static void take_failsafe_end(const json_t *lists, struct hf_job_recovery *out)
+{
+    if (out->job != NULL && json_object_get(json_object_get(lists, "unreported"), "result") != NULL)
+        hf_error_set(&out->obstacle, HF_CORRUPT,
+                     "job %s has ended in failsafe mode, and its result waits on the storage",
+                     out->job);
+}
+
 bool hf_daemon_leader_may_be_connected(const json_t *lists)
 {
     return strcmp(hf_text_or(hf_json_text(lists, "leader"), "connected"), "connected") == 0;
@@ -188,9 +201,7 @@ static enum hf_status job_read(struct hf_daemon_api api, const char *path, const
     const json_t *newest = take_checkpoint(lists, out);
     if (!has_records && out->obstacle.status == HF_OK)
         out->obstacle = unread;
-    if (json_object_get(json_object_get(lists, "unreported"), "result") != NULL)
-        hf_error_set(&out->obstacle, HF_CORRUPT,
-                     "job %s has ended in failsafe mode, and its result waits on the storage", job);
+    take_failsafe_end(lists, out);
     take_refusal(json_object_get(about, "recovery"), out);
     take_blob_dir(cluster, out);
     if (!is_led || !hf_daemon_leader_may_be_connected(lists))
@@ -225,6 +236,7 @@ void hf_daemon_trashed_job_recovery(struct hf_daemon_api api, const char *path,
         hf_error_set(&out->obstacle, why.status == HF_CORRUPT ? HF_CORRUPT : HF_UNAVAILABLE,
                      "the job graph could not be read: %s", why.text);
     seek_newer_state(api, answer, job, take_checkpoint(job, out), out);
+    take_failsafe_end(job, out);
     take_blob_dir(answer, out);
 }
 

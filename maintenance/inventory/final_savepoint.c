@@ -254,7 +254,7 @@ const char *hf_final_savepoint_evidence(const struct hf_final_savepoint_query *q
         !(is_savepoint(c.newest) &&
           hf_candidate_time(c.newest) >= hf_json_int(job->run, "started_at")))
         return "it has begun a checkpoint or savepoint, and recorded none";
-    if (!is_unfinished && hf_run_record_has_ended(job->run))
+    if (job->is_cancelled || (!is_unfinished && hf_run_record_has_ended(job->run)))
         return NULL;
     return is_unfinished ? evidence_of_unfinished(&c) : evidence_of_unknown(&c);
 }

@@ -59,6 +59,8 @@ struct hf_inventory_job {
     bool has_failsafe_records;
     /* A result on the storage (waiting_result.h) may be that of a stop, and `state` does not reflect it. */
     bool has_unclear_end;
+    /* Such a result, or a record of failsafe mode, shows that the job was cancelled. */
+    bool is_cancelled;
     /* Why the storage could not be searched for such a result, or NULL. */
     const char *unchecked_end;
     /* The cluster's last JobManager ended while the daemon was down. */

@@ -82,6 +82,28 @@ enum hf_status hf_waiting_result_read(struct hf_files_by_uri *places,
     return outcome(status, &why, err);
 }
 
+static enum hf_status stop_at_entry(void *arg, const struct hf_gc_entry *entry)
+{
+    (void)arg;
+    (void)entry;
+    return HF_EXISTS;
+}
+
+/* An unfinished job has at least its run file there. Another volume or server can have the same path. */
+static enum hf_status content_check(struct hf_files_by_uri *places, const char *blob_dir,
+                                    struct hf_error *err)
+{
+    char path[HF_GC_FILES_PATH_MAX];
+    struct hf_gc_files *files;
+
+    enum hf_status status = hf_files_by_uri_find(places, blob_dir, &files, path, err);
+    if (status == HF_OK)
+        status = files->ops->list(files, path, false, stop_at_entry, NULL, err);
+    if (status == HF_OK || status == HF_NOT_FOUND)
+        return hf_error_set(err, HF_INVALID, "%.300s has none of the job's files here", blob_dir);
+    return status == HF_EXISTS ? HF_OK : status;
+}
+
 enum hf_status hf_waiting_result_of_job(struct hf_files_by_uri *places, const json_t *cluster,
                                         const char *job, const json_t *lists, json_t **out,
                                         struct hf_error *err)
@@ -94,11 +116,14 @@ enum hf_status hf_waiting_result_of_job(struct hf_files_by_uri *places, const js
     const struct hf_waiting_result_query query = {
         blobs, job, hf_text_or(hf_json_text(origin, "run"), hf_json_text(origin, "former_run")),
         (uint64_t)hf_json_int(newest, "completed_ms")};
+    struct hf_error why = {0};
 
     if (query.run[0] == '\0' || storage_dir[0] == '\0' ||
         !hf_ha_blob_directory(storage_dir, hf_json_text(cluster, "cluster"), blobs, sizeof blobs))
         return HF_OK;
-    return hf_waiting_result_read(places, query, out, err);
+    const enum hf_status status = hf_waiting_result_read(places, query, out, err);
+    return status != HF_OK || *out != NULL ? status
+                                           : outcome(content_check(places, blobs, &why), &why, err);
 }
 
 static enum hf_status on_entry(void *names, const struct hf_gc_entry *entry)

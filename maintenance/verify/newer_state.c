@@ -62,7 +62,8 @@ void hf_newer_state_request(struct hf_job_recovery *job, const struct hf_newer_s
         job->newer.is_foreign_run = false;
     if ((search->has_checkpoint
              ? hf_is_from_backup(search->store, search->object.token, search->completed_ms)
-             : !search->has_other_entries) &&
+             : !search->has_discards &&
+                   (search->set_aside_ms == 0 || search->set_aside_ms < search->store.made_ms)) &&
         hf_gc_path(uri, NULL, "%.*s/%s/checkpoints_%s", (int)hf_path_size(storage_dir, 0),
                    storage_dir, cluster_id, job->job) == HF_OK)
         job->objects_dir = hf_job_recovery_keep(job, HF_BYTES_OF_STRING(uri));
@@ -75,7 +76,7 @@ struct object {
 
 struct listing {
     const struct hf_newer_state_search *search;
-    size_t files;
+    size_t files; /* that were written after search->set_aside_ms */
     struct object *objects;
     size_t count;
     char foreign_store[HF_STORE_ID_DIGITS + 1]; /* of a submission record */
@@ -90,7 +91,7 @@ static enum hf_status on_file(void *arg, const struct hf_gc_entry *entry)
     struct object object = {.written_ms = entry->modified_ms};
     struct hf_store_ids own = {0};
 
-    l->files++;
+    l->files += l->search->set_aside_ms == 0 || entry->modified_ms > l->search->set_aside_ms;
     memcpy(own.at[0], l->search->store_id, sizeof own.at[0]);
     if (hf_submission_record_of(name, &own) == HF_FOREIGN_RECORD)
         hf_submission_record_store(name, l->foreign_store);

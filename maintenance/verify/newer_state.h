@@ -22,8 +22,10 @@ struct hf_newer_state_search {
     bool is_accepted;
     /* That leader counts as connected, which it does for some seconds after a network fault. */
     bool is_connected;
-    /* The store has a discard or a quarantined run of the job, which explains its objects. */
-    bool has_other_entries;
+    /* A discard explains the objects of a job without checkpoints. */
+    bool has_discards;
+    /* As hf_job_set_aside_ms. Such checkpoints explain them too, but those of a backup only up to this time. */
+    uint64_t set_aside_ms;
     /* Of the job's newest checkpoint in the store. */
     bool has_checkpoint;
     uint64_t completed_ms;

@@ -433,6 +433,10 @@ void hf_handler_checkpoint_list(struct hf_call *call)
     hf_failsafe_json_add(call->service, ks, call->ref.path, has_graph ? &graph : NULL, answer);
     snprintf(data, sizeof data, "%s/jobs/%.32s", call->ref.path, call->params[2]);
     hf_store_json_add(call->service, answer);
+    if (json_array_size(formers) > 0)
+        json_object_set_new(
+            answer, "set_aside_ms",
+            json_integer((json_int_t)hf_job_set_aside_ms(ks, &call->ref, call->params[2])));
     json_object_set_new(
         answer, "leader",
         json_string(hf_leader_state_name(hf_leader_state_get(call->service, ks, call->ref.path))));

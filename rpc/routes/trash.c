@@ -12,6 +12,7 @@
 #include "rpc/routes/pages.h"
 #include "rpc/sliced_call.h"
 #include "store/catalog_deletion.h"
+#include "store/catalog_runs.h"
 #include "store/events.h"
 #include "store/failsafe.h"
 #include "store/observed.h"
@@ -280,14 +281,47 @@ static enum hf_status end_check(struct hf_call *call, struct hf_edit e, const ch
     return yarn_check(call, e);
 }
 
+/* The client has read them from the storage, where they wait after an outage. */
+static enum hf_status savepoints_record(struct hf_edit e, const char *target, json_t *savepoints,
+                                        uint64_t now_ms)
+{
+    const char *job;
+    json_t *each;
+
+    if (savepoints != NULL && !json_is_object(savepoints))
+        return hf_error_set(e.err, HF_INVALID, "savepoints must be an object");
+    json_object_foreach(savepoints, job, each)
+    {
+        const char *path;
+        json_int_t id;
+        json_int_t ms;
+        if (!hf_job_id_is_valid(job) || (target[0] != '\0' && strcmp(job, target) != 0) ||
+            json_unpack(each, "{s:s, s:I, s:I}", "path", &path, "id", &id, "completed_ms", &ms) !=
+                0 ||
+            id < 0 || ms < 0)
+            return hf_error_set(e.err, HF_INVALID,
+                                "savepoints must map the IDs of the deleted jobs to a path, an id "
+                                "and completed_ms");
+        const struct hf_run_facts facts = {
+            .job = job,
+            .wall_ms = now_ms,
+            .name = "",
+            .savepoint = {(uint64_t)id, (uint64_t)ms, HF_BYTES_OF_STRING(path)}};
+        hf_catalog_runs_savepoint(e, &facts);
+    }
+    return HF_OK;
+}
+
 void hf_handler_deletion(struct hf_call *call)
 {
     uint64_t now_ms = call->service->ops->wall_ms(call->service);
     char target[HF_DELETION_TARGET_SIZE];
     json_t *files = NULL;
+    json_t *savepoints = NULL;
     const char *id;
 
-    if (!hf_call_unpack(call, "{s:s, s?o}", "plan", &id, "files", &files))
+    if (!hf_call_unpack(call, "{s:s, s?o, s?o}", "plan", &id, "files", &files, "savepoints",
+                        &savepoints))
         return;
     hf_auto_free char *note = json_is_object(files) ? json_dumps(files, JSON_COMPACT) : NULL;
     if (files != NULL && (note == NULL || strlen(note) > HF_DELETION_FILES_BYTES_MAX)) {
@@ -303,7 +337,9 @@ void hf_handler_deletion(struct hf_call *call)
     struct hf_edit e = hf_call_edit(call);
     if (note != NULL)
         hf_deletion_files_put(e.txn, id, HF_BYTES_OF_STRING(note));
-    enum hf_status status = hf_catalog_delete(e, target_of(call, target), id, now_ms);
+    enum hf_status status = savepoints_record(e, target_of(call, target), savepoints, now_ms);
+    if (status == HF_OK)
+        status = hf_catalog_delete(e, target, id, now_ms);
     hf_call_commit(call, status == HF_OK ? end_check(call, e, target, id) : status,
                    json_pack("{s:s}", "trash", id));
 }

@@ -362,6 +362,7 @@ UNPROVEN = {
     ("checkpoints mirror", "holdfast"): "the daemon of the current context is consulted without the option too",
     **{(name, "standalone"): "it matters only for a cluster on YARN; see tests/orphans/test_yarn_jobs.py" for name in ("clusters delete", "jobs delete")},
     **{(name, "ended"): "it matters only after a leader in failsafe mode; see tests/rpc/test_failsafe.py" for name in ("clusters delete", "jobs delete")},
+    **{("jobs delete", option): "it matters only for a storageDir in a bucket; see tests/verify/test_newer_state.py" for option in ("config", "flink-conf")},
     ("jobs delete", "state-dir"): "it matters only after an import without its notes; see tests/deletion/test_evidence.py",
     ("orphans undo", "namespace"): CONFIRMS_ARCHIVE,
     ("orphans undo", "kubernetes"): CONFIRMS_ARCHIVE,

@@ -388,6 +388,14 @@ class Failsafe(Base):
             for option in ("--dry-run", "--yes"):
                 self.assertIn("chk-2/_metadata", self.outcome("undo", entry, option)[1])
 
+    def test_undo_reports_a_job_that_has_ended_in_failsafe_mode(self):
+        self.run_name = self.first.do("PUT", f"/graphs/{JOB}", recovery_files.graph(JOB), {**OCTETS, "Holdfast-If": "any"})["run"]
+        self.record(1, 2, result={"application-status": "CANCELED"})
+        self.lose(self.first)
+        self.holdfast("clusters", "delete", "c1", "--ended", "--yes")
+        code, text = self.outcome("undo", self.daemon.call("GET", "/v1/trash")[1]["trash"][0]["id"], "--yes")
+        self.assertEqual((code, "in failsafe mode" in text), (10, True), text)
+
     def test_recover_takes_the_savepoint_and_the_result_from_a_record(self):
         self.record(1, 2, result={"application-status": "SUCCEEDED"})
         self.assertEqual(self.outcome("recover", JOB, "-q")[0], 8, "it has finished, and its savepoint is unknown")

@@ -203,7 +203,7 @@ class NewerState(Checks, SerializedScenario):
                     self.job.suspend()
                     plan = self.prepare(*deletion).output
                     self.assertNotIn("resumes", plan)
-                    self.assertIn(savepoint or "during an outage", plan)
+                    self.assertIn(savepoint or "not recovered", plan)
                 else:  # the daemon has not noticed the outage yet
                     commands += [["checkpoints", "restore-advice", each, "-q"] for each in ("default/orders", "-A")]
                     self.assertEqual(self.verify()[0], 10)
@@ -229,7 +229,7 @@ class NewerState(Checks, SerializedScenario):
                     os.symlink(directory, directory)
                 for is_deleted in False, True:
                     if is_deleted:
-                        self.assertIn("unless it has ended", self.prepare("jobs", "delete", "default/orders", JOB_A).output)
+                        self.assertIn("end_not_checked", self.prepare("jobs", "delete", "default/orders", JOB_A, "-o", "json").output)
                     self.assertEqual(self.holdfast("recover", JOB_A, "-q").code, 8)
                     advice = self.holdfast("recover", JOB_A, "-q", "--folder", f"{self.sandbox.work}/elsewhere")
                     self.assertEqual(advice.code, 0, advice.output)
@@ -246,6 +246,41 @@ class NewerState(Checks, SerializedScenario):
         export = self.holdfast("export", f"{self.sandbox.work}/after", "--from", "holdfast", "--cluster-id", "orders")
         self.assertEqual((export.code, f"application {JOB_B} has ended" in export.output), (10, True))
 
+    def test_another_volume_at_the_same_path_hides_no_stop(self):
+        self.start_run()
+        self.commit(1)
+        self.job.suspend()
+        os.rename(f"{self.storage.ha_directory}/orders", f"{self.storage.ha_directory}/other")
+        self.assertEqual(self.holdfast("recover", JOB_A, "-q").code, 8)
+
+    def test_the_savepoint_of_a_deleted_job_outlasts_its_waiting_result(self):
+        for deletion in ["jobs", "delete", "default/orders", JOB_A], ["clusters", "delete", "default/orders"]:
+            with self.subTest(deletion):
+                self.start_run()
+                self.commit(1)
+                savepoint = self.stop_savepoint()
+                self.end_in_outage("SUCCEEDED", savepoint)
+                self.job.suspend()
+                self.storage.write(settings := f"{self.sandbox.work}/config.yaml", b"parallelism.default: 1\n")
+                self.prepare(*deletion, "--flink-conf", settings)
+                os.rename(f"{self.storage.ha_directory}/orders", f"{self.storage.ha_directory}/other")
+                self.assertIn(savepoint, self.prepare("recover", JOB_A, "-q").output)
+
+    def test_a_deletion_in_the_backup_hides_no_later_checkpoint(self):
+        for has_later in False, True:
+            with self.subTest(has_later):
+                self.start_run()
+                self.commit(1)
+                self.job.suspend()
+                self.clock.advance(wall=10)
+                self.prepare("clusters", "delete", "default/orders")
+                self.job = PluginJob(self, "orders", JOB_A, self.cp1)
+                self.backup()
+                if has_later:
+                    self.commit(2)
+                self.restore()
+                self.assertEqual((self.verify()[0], self.fleet()[0]), (10, 10) if has_later else (0, 0))
+
     def test_only_a_deletion_of_the_cluster_voids_the_result_of_an_application(self):
         def deleted_ms():
             """Every response has it, because the first one may be lost."""
@@ -254,13 +289,18 @@ class NewerState(Checks, SerializedScenario):
             session.close()
             return time
         self.start_run()
+        self.commit(1)
         self.job.suspend()
         self.prepare("jobs", "delete", "default/orders", JOB_A)
         self.assertEqual(deleted_ms(), 0)
         self.prepare("undo", self.undo_id(self.prepare("clusters", "delete", "default/orders")))
         self.assertEqual(deleted_ms(), 0)
         self.prepare("clusters", "delete", "default/orders")
-        self.assertGreater(deleted_ms(), 0)
+        first = deleted_ms()
+        self.clock.advance(wall=1)
+        self.prepare("clusters", "delete", "default/orders")
+        self.assertTrue(0 < first < deleted_ms())
+        self.assertEqual(self.get(f"/v1/clusters/default/orders/jobs/{JOB_A}/checkpoints")["set_aside_ms"], deleted_ms())
 
     def test_a_failed_search_for_a_waiting_result_is_not_hidden(self):
         self.start_run()

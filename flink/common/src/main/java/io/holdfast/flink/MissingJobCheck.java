@@ -13,7 +13,6 @@ import java.util.concurrent.FutureTask;
 import java.util.concurrent.TimeUnit;
 import java.util.concurrent.TimeoutException;
 import java.util.stream.Collectors;
-import java.util.stream.Stream;
 
 /**
  * After a mistyped store path, a wrong endpoint or the restore of an old backup, the daemon lacks a job or its checkpoints. The job
@@ -22,6 +21,9 @@ import java.util.stream.Stream;
 final class MissingJobCheck {
     /** Below the default of client.timeout, after which an application fails and deletes its files. */
     static final Duration SUBMISSION_WAIT = Duration.ofSeconds(40);
+
+    private static final long NEVER = Long.MIN_VALUE;
+    private static final long ALWAYS = Long.MAX_VALUE;
 
     private MissingJobCheck() {}
 
@@ -36,7 +38,7 @@ final class MissingJobCheck {
         }
         FutureTask<String> search = new FutureTask<>(() -> {
             String ended = FlinkResults.whyQuarantinedJobHasEnded(cluster, job);
-            return ended != null ? ended : search(cluster, job, () -> whyWithoutState(cluster, job, unchosenRecords(cluster, job, restorePath)));
+            return ended != null ? ended : search(cluster, job, () -> whyNotSubmitted(cluster, job, restorePath));
         });
         Cluster.threads("holdfast-missing-job").newThread(search).start();
         String why;
@@ -56,8 +58,20 @@ final class MissingJobCheck {
 
     /** For a job whose graph the daemon has. Null: it can be recovered. The caller limits the time. */
     static String whyNotRecoverable(Cluster cluster, String job, JsonNode listed) throws IOException {
-        boolean mayOwnObjects = Stream.of("checkpoints", "discards", "of_former_owners").anyMatch(field -> !listed.path(field).isEmpty());
-        return mayOwnObjects ? null : search(cluster, job, () -> whyWithoutState(cluster, job, cluster.submissions.ofOtherStores(job)));
+        long explainedMs = explainedUntil(cluster, listed);
+        return explainedMs == ALWAYS ? null : search(cluster, job, () -> whyWithoutState(cluster, job, cluster.submissions.ofOtherStores(job), explainedMs));
+    }
+
+    /**
+     * The time up to which this store's entries of the job explain its checkpoint objects. A quarantine or a deletion from a backup does not
+     * explain those of a later run.
+     */
+    private static long explainedUntil(Cluster cluster, JsonNode listed) {
+        if (!listed.path("checkpoints").isEmpty() || !listed.path("discards").isEmpty()) {
+            return ALWAYS;
+        }
+        long setAsideMs = listed.path("set_aside_ms").asLong(ALWAYS);
+        return listed.path("of_former_owners").isEmpty() ? NEVER : setAsideMs < cluster.storeMadeMs ? setAsideMs : ALWAYS;
     }
 
     private static String search(Cluster cluster, String job, StorageCheck.Search search) throws IOException {
@@ -65,21 +79,22 @@ final class MissingJobCheck {
     }
 
     /** A restore path shows the user's choice only if the other store's job did not start from it too. */
-    private static List<Path> unchosenRecords(Cluster cluster, String job, String restorePath) throws IOException {
+    private static String whyNotSubmitted(Cluster cluster, String job, String restorePath) throws IOException {
         List<Path> records = cluster.submissions.ofOtherStores(job);
-        boolean isChosen = records.isEmpty() || (cluster.submissions.hasOwn(job) && !continuesEmptyRun(cluster, job))
-                || (!restorePath.isEmpty() && !SubmissionRecords.anyHasRestorePath(records, restorePath));
-        return isChosen ? List.of() : records;
+        if (records.isEmpty() || (!restorePath.isEmpty() && !SubmissionRecords.anyHasRestorePath(records, restorePath))) {
+            return null;
+        }
+        if (!cluster.submissions.hasOwn(job)) {
+            return whyWithoutState(cluster, job, records, NEVER);
+        }
+        /* The daemon also writes a record for a job that it has only from a backup, in a quarantine or in the trash. */
+        return !cluster.deployment.mayBeQuarantined(job) ? null
+                : whyWithoutState(cluster, job, records, explainedUntil(cluster, cluster.read(cluster.path + "/jobs/" + job + "/checkpoints")));
     }
 
-    /** A redeployment has quarantined the job before its first checkpoint in this store, so its own record may come from a backup. */
-    private static boolean continuesEmptyRun(Cluster cluster, String job) throws IOException {
-        return cluster.deployment.mayBeQuarantined(job)
-                && cluster.read(cluster.path + "/jobs/" + job + "/checkpoints").path("of_former_owners").isEmpty();
-    }
-
-    private static String whyWithoutState(Cluster cluster, String job, List<Path> records) throws IOException {
-        if (records.isEmpty() || StateFiles.list(CheckpointObjects.directory(cluster, job)).isEmpty()) {
+    private static String whyWithoutState(Cluster cluster, String job, List<Path> records, long explainedMs) throws IOException {
+        if (records.isEmpty()
+                || StateFiles.list(CheckpointObjects.directory(cluster, job)).stream().noneMatch(each -> each.getModificationTime() > explainedMs)) {
             return null;
         }
         return "job " + job + " would start without its latest state, although another metadata store has checkpoints of it. Check "

@@ -107,6 +107,7 @@ final class FakeDaemon implements AutoCloseable {
     private long revision;
     volatile long storeMadeMs;
     volatile long deletedMs;
+    volatile long setAsideMs;
     private boolean silent;
     volatile long ttl = 15000;
     /** Where requests of {@link Fault#MEET} wait for one another. */
@@ -749,6 +750,9 @@ final class FakeDaemon implements AutoCloseable {
             job.checkpoints.values().forEach(list::add);
             ArrayNode discards = out.putArray("discards");
             job.discards.values().forEach(discards::add);
+            if (setAsideMs != 0) {
+                out.put("set_aside_ms", setAsideMs).putArray("of_former_owners").addObject();
+            }
         }
     }
 

@@ -162,6 +162,34 @@ class SubmissionRecordTest extends Leading {
     }
 
     @Test
+    void a_deletion_from_a_backup_explains_only_older_checkpoints() throws Exception {
+        submit("");
+        awaitRecord("");
+        daemon.storeMadeMs = Long.MAX_VALUE - 2;
+        daemon.setAsideMs = 1000;
+        daemon.quarantines = Client.JSON.readTree("[{\"id\": \"1\", \"graphs\": [\"" + NAME + "\"]}]");
+        Path record = lostJob("embedded");
+        assertTrue(assertThrows(IOException.class, () -> graphs().getAllHandles()).getMessage().contains(record.getFileName().toString()));
+        graphs().releaseAndTryRemove(NAME);
+        assertEquals("halted", assertThrows(IllegalStateException.class, () -> submit("")).getMessage());
+        daemon.setAsideMs = daemon.storeMadeMs - 1;
+        submit("");
+    }
+
+    @Test
+    void a_deletion_after_the_restore_is_the_choice_to_start_without_state() throws Exception {
+        submit("");
+        awaitRecord("");
+        graphs().releaseAndTryRemove(NAME);
+        daemon.storeMadeMs = 1000;
+        daemon.setAsideMs = 2000;
+        daemon.quarantines = Client.JSON.readTree("[{\"id\": \"1\", \"graphs\": [\"" + NAME + "\"]}]");
+        lostJob("embedded");
+        submit("");
+        assertEquals(List.of(NAME), List.copyOf(graphs().getAllHandles()));
+    }
+
+    @Test
     void the_restore_path_from_which_the_other_store_started_the_job_is_no_choice() throws Exception {
         Files.writeString(lostJob("embedded"), "{\"format\":1,\"restore_path\":\"/initial\"}");
         assertEquals("halted", assertThrows(IllegalStateException.class, () -> submit("/initial")).getMessage());
