@@ -522,7 +522,9 @@ class Migration(World):
                 self.assertIn("this import was not found", said)
                 self.assertIn("holdfast undo", said)
                 planned = json.loads(self.cli(*way, "--undo", "--dry-run"))
-                self.assertEqual((planned["result"], self.files_of(*folders)), ("would remove", there))
+                # The daemon adds its submission record of the imported job at any time.
+                now = [each for each in self.files_of(*folders) if each in there or not each.name.startswith("blob_holdfast-")]
+                self.assertEqual((planned["result"], now), ("would remove", there))
                 done = json.loads(self.cli(*way, "--undo"))
                 self.assertEqual((done["result"], self.files_of(*folders)), ("removed", []))
                 self.assertGreaterEqual(done["changed"], planned["changed"])
