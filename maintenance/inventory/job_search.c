@@ -9,6 +9,7 @@
 #include "maintenance/inventory/copies.h"
 #include "maintenance/inventory/programs.h"
 #include "maintenance/inventory/trash.h"
+#include "maintenance/roots/checkpoint_object.h"
 #include "maintenance/roots/waiting_result.h"
 #include "maintenance/roots/locations.h"
 
@@ -402,11 +403,16 @@ static void visit_removed(const struct hf_job_search *s, const struct hf_daemon_
     char directory[HF_GC_FILES_PATH_MAX];
     char path[HF_DAEMON_PATH_MAX];
     json_auto_t *cluster = NULL;
+    json_auto_t *lists = NULL;
     json_auto_t *waiting = NULL;
     struct hf_error why = {0};
 
-    if (hf_daemon_cluster_path(record, path))
+    if (hf_daemon_cluster_path(record, path)) {
         (void)!api->get(api->arg, path, &cluster, &why);
+        (void)!hf_daemon_get(api, &lists, &why, "%s/jobs/%s/checkpoints", path, job.history.job);
+    }
+    const json_t *set_aside = json_array_get(json_object_get(lists, "of_former_owners"), 0);
+    const bool has_files = hf_checkpoint_object(set_aside)[0] != '\0';
     if (precedes_store(s, api, &job)) {
         default_directory(cluster, record, directory);
         job.history.directory = directory;
@@ -416,7 +422,8 @@ static void visit_removed(const struct hf_job_search *s, const struct hf_daemon_
             "cluster's execution.checkpointing.dir, specify it with --folder";
     }
     if (hf_inventory_enters(s->inventory, job.cluster, NULL) &&
-        hf_waiting_result_of_run(s->inventory->places, cluster, record, &waiting, &why) != HF_OK)
+        hf_waiting_result_of_run(s->inventory->places, cluster, record, has_files, &waiting,
+                                 &why) != HF_OK)
         job.unchecked_end = why.text;
     json_t *savepoint = json_object_get(waiting, "savepoint");
     json_auto_t *declared = savepoint != NULL ? json_pack("[O]", savepoint) : NULL;

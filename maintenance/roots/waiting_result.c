@@ -12,20 +12,23 @@
 
 enum { FORMAT = 1, FILE_BYTES_MAX = 1024 * 1024 };
 
-/* A local file also seems absent if its volume is not mounted here. */
-static enum hf_status mount_check(const char *blob_dir, struct hf_error *err)
+/* A local file also seems absent if its volume is not mounted here. An empty storageDir looks like an
+ * unused mount point, so it counts as mounted only if the cluster need not have files. */
+static enum hf_status mount_check(const char *blob_dir, bool has_files, struct hf_error *err)
 {
     const char *local = hf_uri_local_path(blob_dir);
-    const char *slash = local != NULL ? strrchr(local, '/') : NULL;
-    char cluster_dir[HF_GC_FILES_PATH_MAX];
+    char directory[HF_GC_FILES_PATH_MAX];
 
-    if (slash == NULL)
+    if (local == NULL)
         return HF_OK;
-    enum hf_status status = hf_gc_path(cluster_dir, err, "%.*s", (int)(slash - local), local);
-    if (status == HF_OK && hf_mount_of_directory(cluster_dir) == HF_MOUNT_UNKNOWN)
-        status = hf_error_set(err, HF_INVALID, "%.300s is not mounted here, or it was deleted",
-                              cluster_dir);
-    return status;
+    hf_text_copy(directory, sizeof directory, local);
+    for (int level = has_files ? 1 : 2; level > 0 && strrchr(directory, '/') != NULL; level--)
+        *strrchr(directory, '/') = '\0';
+    if (directory[0] != '\0' &&
+        hf_mount_of_directory(directory) < (has_files ? HF_MOUNT_EMPTY : HF_MOUNT_PRESENT))
+        return hf_error_set(err, HF_INVALID, "%.300s is not mounted here, or it was deleted",
+                            directory);
+    return hf_mount_require(local, err);
 }
 
 /* A missing file is no failure. */
@@ -78,7 +81,7 @@ enum hf_status hf_waiting_result_read(struct hf_files_by_uri *places,
 
     enum hf_status status = file_read(places, query, out, &why);
     if (status == HF_OK)
-        status = mount_check(query.blob_dir, &why);
+        status = mount_check(query.blob_dir, true, &why);
     return outcome(status, &why, err);
 }
 
@@ -167,11 +170,12 @@ static enum hf_status directory_read(struct hf_files_by_uri *places,
         query.run = json_string_value(json_array_get(names, i)) + strlen(HF_WAITING_RESULT_PREFIX);
         status = file_read(places, query, out, err);
     }
-    return status == HF_OK || status == HF_NOT_FOUND ? mount_check(query.blob_dir, err) : status;
+    return status == HF_NOT_FOUND ? HF_OK : status;
 }
 
 enum hf_status hf_waiting_result_of_run(struct hf_files_by_uri *places, const json_t *cluster,
-                                        const json_t *run, json_t **out, struct hf_error *err)
+                                        const json_t *run, bool has_files, json_t **out,
+                                        struct hf_error *err)
 {
     const json_int_t started_ms = hf_json_int(run, "started_at");
     const json_int_t completed_ms = hf_json_int(json_object_get(run, "last_checkpoint"), "time");
@@ -188,6 +192,8 @@ enum hf_status hf_waiting_result_of_run(struct hf_files_by_uri *places, const js
         !hf_ha_blob_directory(storage_dir, hf_json_text(run, "cluster"), blobs, sizeof blobs))
         return HF_OK;
     enum hf_status status = directory_read(places, query, out, &why);
+    if (status == HF_OK)
+        status = mount_check(blobs, has_files, &why);
     if (status != HF_OK || *out != NULL)
         return outcome(status, &why, err);
     status =

@@ -31,9 +31,11 @@ HF_MUST_USE enum hf_status hf_waiting_result_of_job(struct hf_files_by_uri *plac
                                                     struct hf_error *err);
 
 /* For a job whose HA metadata is deleted or quarantined. `run` is the daemon's record of its run, and `cluster`
- * may be NULL. A damaged file does not show its job, so it counts for each. The records of failsafe mode count too. */
+ * may be NULL. A damaged file does not show its job, so it counts for each. The records of failsafe mode count too.
+ * `has_files`: the storageDir must still have files of the job. */
 HF_MUST_USE enum hf_status hf_waiting_result_of_run(struct hf_files_by_uri *places,
                                                     const json_t *cluster, const json_t *run,
-                                                    json_t **out, struct hf_error *err);
+                                                    bool has_files, json_t **out,
+                                                    struct hf_error *err);
 
 #endif

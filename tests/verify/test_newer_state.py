@@ -246,6 +246,13 @@ class NewerState(Checks, SerializedScenario):
         export = self.holdfast("export", f"{self.sandbox.work}/after", "--from", "holdfast", "--cluster-id", "orders")
         self.assertEqual((export.code, f"application {JOB_B} has ended" in export.output), (10, True))
 
+    def test_a_cancellation_during_an_outage_is_no_sign_of_a_stop(self):
+        self.start_run()
+        self.commit(1)
+        self.sandbox.restart_daemon()
+        self.end_in_outage("CANCELED")
+        self.assertIn("chk-1", self.prepare("recover", JOB_A, "-q").output)
+
     def test_another_volume_at_the_same_path_hides_no_stop(self):
         self.start_run()
         self.commit(1)
