@@ -83,7 +83,10 @@ enum hf_status hf_cli_yarn_check(struct hf_cli *cli, const json_t *plan, bool re
         return hf_cli_unused(cli, err, "--standalone for a cluster that is not on YARN");
     if (last[0] == '\0' &&
         (strstr(holder, " pod ") != NULL || hf_cli_text(plan, "session", NULL) != NULL))
-        return HF_OK;
+        /* `clusters delete` has always accepted the option here. */
+        return cli->opt.config != NULL && !reads_storage && cli->args[1] != NULL
+                   ? hf_cli_unused(cli, err, "--config, because it reads no files for this job")
+                   : HF_OK;
     if (hf_cli_config(cli, &config, err) != HF_OK)
         return err->status;
     struct hf_flink_yarn yarn = {.config = config,

@@ -424,6 +424,7 @@ static json_t *savepoints_of(const json_t *plan)
 static enum hf_status post(struct hf_cli *cli, const char *path, json_t *fields, json_t **out,
                            struct hf_error *err)
 {
+    const bool has_savepoints = json_object_get(fields, "savepoints") != NULL;
     enum hf_status status;
 
     do {
@@ -431,6 +432,10 @@ static enum hf_status post(struct hf_cli *cli, const char *path, json_t *fields,
         const struct hf_cli_request request = {.method = "POST", .path = path, .body = body};
         status = hf_cli_send(cli, &request, out, err);
     } while (status == HF_INVALID && json_object_del(fields, "savepoints") == 0);
+    if (status == HF_OK && has_savepoints && json_object_get(fields, "savepoints") == NULL)
+        hf_cli_warn(
+            "the daemon is too old to record the savepoints of the plan, so `holdfast recover` "
+            "finds them only while the cluster's storageDir has their results");
     return status;
 }
 

@@ -86,6 +86,13 @@ class Suspension(Case):
         self.do(manager, "PUT", "/deployment", {"job": JOB, "id": "one", **({"marker": marker} if marker else {})})
         return manager
 
+    def test_the_deletion_of_a_pods_job_rejects_storage_settings_that_it_does_not_use(self):
+        manager = self.lead("pod")
+        self.run_job(manager)
+        self.assertEqual(self.daemon.call("DELETE", f"{manager.base}/sessions/{manager.sid}")[0], 200)
+        self.cli("jobs", "delete", "pod", JOB, "--dry-run")
+        self.cli("jobs", "delete", "pod", JOB, "--dry-run", "--config", "/dev/null", code=2)
+
     def test_only_an_orderly_end_under_the_operator_is_not_critical(self):
         def close(manager):
             self.assertEqual(self.daemon.call("DELETE", f"{manager.base}/sessions/{manager.sid}")[0], 200)
